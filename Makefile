@@ -9,7 +9,7 @@ MACHINES = out/machines
 NUMBERS ?= $(abspath $(MACHINES))/numbers
 RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 
-.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -89,6 +89,7 @@ packages-test: packages
 # make e2e ONLY=machines CLASS=Upgrading
 e2e-machines: packages $(if $(MADE),,build)
 	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
+	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_machines$(addprefix .,$(ONLY))
 
 # Fills the disks of booted machines with service data, logs, backups, temporary files and small files while clients write.
@@ -96,6 +97,12 @@ e2e-machines: packages $(if $(MADE),,build)
 e2e-disks: packages
 	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_disks
+
+# Sets up clusters over ssh on machines that have only sshd, and operates them from a laptop. Requires root.
+e2e-setup: packages
+	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
+	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
+	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_setup$(addprefix .,$(ONLY))
 
 # Checks that the same commit produces identical bytes when built in another directory. This needs one additional build.
 reproducible: deb
@@ -121,7 +128,7 @@ test-rest: needs build
 # and takes several hours.
 test-all:
 	TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run
-	$(MAKE) --no-print-directory e2e-disks observers MADE=1
+	$(MAKE) --no-print-directory e2e-disks e2e-setup observers MADE=1
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace
@@ -133,7 +140,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks,$(ONLY)),)
+else ifneq ($(filter machines disks setup,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -1,17 +1,51 @@
 # HTTPS on every node. nginx forwards requests to the components that have routes. One certificate for their host names is
 # obtained from Let's Encrypt and renewed automatically. docs/https.md describes the required DNS records.
-#   apt-get install nginx-light lego curl             # on each node
-#   systemctl disable --now nginx                     # on each node: Debian's own nginx service would occupy port 80
-#   pryvd var set https.email=ops@example.com
+# This file is built into pryvd:
+#   pryvd https enable ops@example.com
+# To change it afterwards:
+#   pryvd https export > https.yaml
 #   pryvd component apply https.yaml
-#   pryvd component trigger certificates              # obtains the first certificate now; renewal is automatic
 component: proxy
 count: each_node
 # constraints: [{ tag: duty.router }]                 # only on nodes with this duty
-command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf"]
-user: root                                            # for ports 80 and 443; the worker processes run as www-data
+prepare:
+  - timeout: 15m
+    command:
+      - sh
+      - -euc
+      - |
+        if command -v nginx; then exit 0; fi
+        if command -v apt-get; then
+          # Debian starts its own nginx on port 80 during the installation.
+          systemctl mask nginx.service
+          apt-get update -q || true
+          DEBIAN_FRONTEND=noninteractive apt-get install -y -q -o DPkg::Lock::Timeout=600 --no-install-recommends nginx-light
+        elif command -v dnf; then dnf install -y nginx
+        else zypper --non-interactive install nginx
+        fi
+command: [sh, -eu, "${PRYVD_FILES}/start.sh"]
+user: root                                            # for ports 80 and 443; the worker processes run as www-data or nginx
 files:
-  # The certificate and its key are stored in one variable, so they always match.
+  # The syntax for HTTP/2 changed in nginx 1.25.1, so the script writes the 'listen' lines for the installed version.
+  - path: start.sh
+    template: |
+      option= directive="http2 on;"
+      case $(nginx -v 2>&1) in */1.1?.* | */1.2[0-4].* | */1.25.0*) option=http2 directive= ;; esac
+      cat >"$PRYVD_DATA/listen.conf" <<END
+      $directive
+      listen 443 ssl $option;
+      {% if instance.ipv6 %}listen [::]:443 ssl $option;{% endif %}
+      listen 127.0.0.1:$PRYVD_PORT_AGAIN;
+      listen 127.0.0.1:$PRYVD_PORT_AGAIN_GRPC $option;
+      END
+      worker=nginx
+      if id www-data >/dev/null 2>&1; then worker=www-data; fi
+      exec nginx -p "$PRYVD_DATA" -e stderr -g "user $worker;" -c "$PRYVD_FILES/nginx.conf"
+  # The previous certificate is served for names that could not be included in the current one.
+  - path: previous.pem
+    template: '{% if var contains "https.previous.pem" %}{{ var["https.previous.pem"] }}{% endif %}'
+    on_change: { signal: SIGHUP }
+  # The certificate and its key are stored in one variable, so they always change together.
   - path: https.pem
     on_change: { signal: SIGHUP }
     template: '{% if var contains "https.pem" %}{{ var.https.pem }}{% endif %}'
@@ -21,7 +55,6 @@ files:
   - path: nginx.conf
     on_change: { signal: SIGHUP }
     template: |
-      user www-data;
       daemon off;
       pid nginx.pid;
       error_log stderr;
@@ -31,16 +64,21 @@ files:
       {%- assign again = instance.ports.again %}
       {%- assign again_grpc = instance.ports["again-grpc"] %}
       {%- capture listen %}
-          listen 443 ssl http2;
-          {% if instance.ipv6 %}listen [::]:443 ssl http2;{% endif %}
-          listen 127.0.0.1:{{ again }};
-          listen 127.0.0.1:{{ again_grpc }} http2;
+          include "{{ instance.data }}/listen.conf";
       {%- endcapture %}
+      {%- assign previous_hosts = "" | split: " " %}
+      {%- if var contains "https.previous.pem" and var contains "https.previous.hosts" %}
+        {%- assign previous_hosts = var["https.previous.hosts"] | split: " " %}
+      {%- endif %}
       http {
         log_format traffic escape=json '{"time":$msec,"host":"$host","upstream":"$upstream_addr","status":$status,"bytes":$bytes_sent,"seconds":$request_time}';
         access_log access.json traffic if=$is_visit;
         server_names_hash_bucket_size 256;
+        server_names_hash_max_size 4096;
+        variables_hash_max_size 4096;
+        proxy_headers_hash_bucket_size 128;
         server_tokens off;
+        underscores_in_headers on;
 
         # Uploads, answers and events go through at once, whatever their size, and without touching the disk.
         client_max_body_size 0;
@@ -69,6 +107,8 @@ files:
 
         # A connection may be silent for an hour. An instance that does not take one costs a second. What clients say of themselves in these headers is replaced.
       {%- assign protocols = "proxy grpc" | split: " " %}
+        # Many frameworks do not distinguish '_' from '-', so these spellings are removed.
+      {%- assign aliases = "X_Real_IP X_Real-IP X-Real_IP X_Forwarded_For X_Forwarded-For X-Forwarded_For X_Forwarded_Host X_Forwarded-Host X-Forwarded_Host X_Forwarded_Proto X_Forwarded-Proto X-Forwarded_Proto" | split: " " %}
       {%- for protocol in protocols %}
         {{ protocol }}_connect_timeout 1s;
         {{ protocol }}_read_timeout 1h;
@@ -80,6 +120,9 @@ files:
         {{ protocol }}_set_header X-Forwarded-Host $host;
         {{ protocol }}_set_header X-Forwarded-Proto https;
         {{ protocol }}_set_header Waits $waited;
+        {%- for alias in aliases %}
+        {{ protocol }}_set_header {{ alias }} "";
+        {%- endfor %}
       {%- endfor %}
       {%- if var contains "https.behind" %}
         {%- assign networks = var.https.behind | split: " " %}
@@ -158,6 +201,10 @@ files:
         server {
           {{- listen }}
           server_name {{ route.host }};
+        {%- if previous_hosts contains route.host %}
+          ssl_certificate {{ instance.files }}/previous.pem;
+          ssl_certificate_key {{ instance.files }}/previous.pem;
+        {%- endif %}
         {%- if var contains login %}
           auth_basic ${{ name }};
           auth_basic_user_file /dev/null;
@@ -197,10 +244,11 @@ files:
         }
       {%- endfor %}
       {%- else %}
-          location / { return 503 "there is no certificate yet: pryvd component trigger certificates\n"; }
+          location / { return 503 "there is no certificate yet; see 'pryvd https status'\n"; }
         }
       {%- endif %}
       }
+backup: false          # the data folder holds only the access log
 traffic: access.json   # 'pryvd traffic' reads this access log
 ports: { http: 80, https: 443, again: auto, again-grpc: auto }
 checks:
@@ -210,7 +258,7 @@ resources: { memory: 64MiB }
 priority: 90
 ---
 # Requests a certificate when a host name is not covered, when two thirds of the certificate's lifetime have passed, or when the
-# CA asks for renewal.
+# CA asks for renewal. After 'pryvd https enable', the leader also starts it whenever the host names change.
 component: certificates
 schedule: "17 * * * *"
 restart: { retries: 3, first_delay: 1m, last_delay: 10m }
@@ -229,55 +277,178 @@ files:
     template: '{% for route in routes %}{{ route.host }} {% endfor %}'
   - path: server       # to use a CA other than Let's Encrypt: pryvd var set https.server=https://...
     template: '{% if var contains "https.server" %}{{ var.https.server }}{% else %}https://acme-v02.api.letsencrypt.org/directory{% endif %}'
+  - path: server-ca.pem
+    template: '{% if var contains "https.server_ca" %}{{ var.https.server_ca }}{% endif %}'
+  - path: account      # the account at the CA, as an archive in Base64; authorities allow few new accounts
+    template: '{% if var contains "https.account" %}{{ var.https.account }}{% endif %}'
+  - path: previous.pem
+    template: '{% if var contains "https.previous.pem" %}{{ var["https.previous.pem"] }}{% endif %}'
   - path: certificates.sh
     text: |
       set -f
+      umask 077
       cd "$PRYVD_FILES"
-      server=$(cat server) names=$(cat hosts)
+      server=$(cat server) data=$PRYVD_DATA/lego
+      mkdir -p "$data/accounts"
+      # The files in this folder may change during the run.
+      cp https.pem previous.pem "$data"
+      current=$data/https.pem previous=$data/previous.pem problems=$data/problems
+      : >"$problems"
+      if [ -s server-ca.pem ]; then export LEGO_CA_CERTIFICATES="$PWD/server-ca.pem" CURL_CA_BUNDLE="$PWD/server-ca.pem"; fi
+
+      # Installs the given programs if they are missing. Their packages have the same names.
+      need() {
+        absent=$(for program; do command -v "$program" >/dev/null || echo "$program"; done)
+        if [ -z "$absent" ]; then return 0; fi
+        if command -v apt-get >/dev/null; then
+          apt-get update -q || true
+          DEBIAN_FRONTEND=noninteractive apt-get install -y -q -o DPkg::Lock::Timeout=600 --no-install-recommends ca-certificates $absent
+        elif command -v dnf >/dev/null; then dnf install -y $absent
+        else zypper --non-interactive install $absent
+        fi
+      }
+      seconds() { date -d "$1" +%s; }
+      of() { openssl x509 -noout -in "$current" "$@" 2>/dev/null; }
+      covers() { openssl x509 -noout -in "$1" -checkhost "$(echo "$2" | sed 's/^\*/any-name/')" 2>/dev/null | grep -q 'does match'; }
+      expiry() { seconds "$(openssl x509 -noout -in "$1" -enddate | cut -d= -f2)"; }
+      # Sets a variable only if its value differs, because each change is an event.
+      store() { [ "$(pryvd var get "$1" 2>/dev/null || true)" = "$2" ] || printf %s "$2" | pryvd var set --string "$1=-" >/dev/null; }
+
+      # Stores the line "HOST STATE EXPIRY DETAIL" for each name, which 'pryvd https status' shows, and the names that need the
+      # previous certificate.
+      report() {
+        kept= lines=
+        for host in $all; do
+          expires=0
+          if covers "$current" "$host"; then expires=$(expiry "$current")
+          elif covers "$previous" "$host"; then expires=$(expiry "$previous") kept="$kept $host"
+          fi
+          lines=$(printf '%s\n' "$lines"; awk -v host="$host" -v expires="$expires" '
+            $1 == host { $2 = $2 " " expires; line = $0 } END { print (line ? line : host " ok " expires) }' "$problems")
+        done
+        store https.previous.hosts "${kept# }"
+        store https.status "$(printf '%s\n' "$lines" | sed '/^$/d')"
+      }
+
+      need curl openssl
+      names=$(xargs <hosts) all=$(cat hosts; echo; cat routes)
+      all=$(printf '%s\n' $all | sort -u)
       for host in $(cat routes); do
-        # An authority refuses names that another one with a star covers.
+        # An authority refuses names that a wildcard in the same request covers.
         case " $names " in *" $host "* | *" *.${host#*.} "*) continue ;; esac
-        case $host in '*'*) continue ;; esac
-        # A name that has a certificate does not lose it because it was away for a moment.
+        case $host in '*'*) covers "$current" "$host" || echo "$host wildcard" >>"$problems"; continue ;; esac
+        # A name that has a certificate does not lose it because it was unreachable for a moment.
         tries=0
-        if openssl x509 -noout -checkhost "$host" -in https.pem 2>/dev/null | grep -q 'does match'; then tries=4; fi
-        # Other servers answer this too, most of them by leading to https. Only the proxy says 204.
-        if [ "$(curl -s -m 5 --retry $tries --retry-connrefused -o /dev/null -w '%{http_code}' "http://$host/alive")" = 204 ]; then names="$names $host"; else echo "$host does not lead here yet, and gets no certificate. If it does for others, add it to https.hosts"; fi
+        if covers "$current" "$host"; then tries=4; fi
+        # Other servers answer this request too, mostly with a redirect. Only the proxy answers 204.
+        if [ "$(curl -s -m 5 --retry $tries --retry-connrefused -o /dev/null -w '%{http_code}' "http://$host/alive")" = 204 ]; then
+          names="$names $host"
+        else
+          echo "$host does not lead here yet, and gets no certificate. If it does for others, add it to https.hosts"
+          echo "$host not_routed" >>"$problems"
+        fi
       done
 
-      of() { openssl x509 -noout -in https.pem "$@" 2>/dev/null; }
-      seconds() { date -d "$1" +%s; }
       is_due() {
-        of -checkend 0 || return 0
-        begin=$(seconds "$(of -startdate | cut -d= -f2)") end=$(seconds "$(of -enddate | cut -d= -f2)") now=$(date +%s)
+        of -checkend 0 >/dev/null || return 0
+        begin=$(seconds "$(of -startdate | cut -d= -f2)") end=$(expiry "$current") now=$(date +%s)
         [ $(((end - now) * 3)) -gt $((end - begin)) ] || return 0
-        # What the authority says of this certificate (RFC 9773), where it does.
+        # The authority may ask for an early renewal (RFC 9773).
         info=$(curl -fs -m 10 "$server" | tr -d '\n' | sed -n 's/.*"renewalInfo" *: *"\([^"]*\)".*/\1/p')
+        [ -n "$info" ] || return 1
         serial=$(of -serial | cut -d= -f2)
         case $serial in [89A-F]*) serial=00$serial ;; esac
         id=$(for hex in $(of -ext authorityKeyIdentifier | tail -n 1 | tr -d ' :' | sed 's/^keyid//') $serial; do printf %s "$hex" | basenc --base16 -d | basenc --base64url | tr -d =; done | paste -sd.)
         from=$(curl -fs -m 10 "$info/$id" | tr -d '\n' | sed -n 's/.*"start" *: *"\([^"]*\)".*/\1/p')
         [ -n "$from" ] && [ "$(seconds "$from")" -le "$now" ]
       }
+      needs_request() {
+        [ -n "$names" ] || return 1
+        for host in $names; do covers "$current" "$host" || return 0; done
+        is_due
+      }
 
-      # lego 5 has its options after the command, and other words for some.
-      first= last=run http="--http.port" quick="--dns.disable-cp"
-      if lego run --help 2>&1 | grep -q -e '--http.address'; then first=run last= http="--http.address" quick="--dns.propagation.wait 1s"; fi
-      missing= how="--http $http :$PRYVD_PORT_CHALLENGE" has=$(of -ext subjectAltName | tr -d ' ' | tr ',' '\n' | sed 's/^DNS://')
-      set --
-      for host in $names; do
-        set -- "$@" --domains "$host"
-        printf '%s\n' "$has" | grep -qxF -e "$host" || missing="$missing $host"
-        # Only DNS proves a name with a star: the node answers for what dns.sh sets.
-        case $host in '*'*) how="--dns exec $quick" ;; esac
+      archive() { tar -C "$data" --sort=name --mtime=@0 --mode=go= -c accounts | gzip -n | base64 -w0; }
+      # Requests a certificate for $names, and saves the account even if the request fails.
+      request() {
+        # lego 5 has its options after the command, and has renamed some.
+        first= last=run http="--http.port" quick="--dns.disable-cp"
+        if lego run --help 2>&1 | grep -q -e '--http.address'; then first=run last= http="--http.address" quick="--dns.propagation.wait 1s"; fi
+        how="--http $http :$PRYVD_PORT_CHALLENGE"
+        set --
+        for host in $names; do
+          set -- "$@" --domains "$host"
+          # A wildcard needs a DNS challenge. The nodes answer it with the records that dns.sh sets.
+          case $host in '*'*) how="--dns exec $quick" ;; esac
+        done
+        rm -rf "$data/certificates"
+        result=0
+        EXEC_PATH="$PRYVD_FILES/dns.sh" EXEC_SEQUENCE_INTERVAL=1 \
+          lego $first --accept-tos --email "$EMAIL" --server "$server" --path "$data" --pem $how "$@" $last >"$data/log" 2>&1 || result=$?
+        cat "$data/log"
+        if [ "$(archive)" != "$saved" ]; then
+          saved=$(archive)
+          printf %s "$saved" | pryvd var set --secret --string https.account=- >/dev/null
+        fi
+        return $result
+      }
+      # Prints the error that concerns a name. lego puts the name in brackets if its challenge fails. If the authority rejects the
+      # order itself, the error mentions the name.
+      error_for() {
+        errors=$(grep -v '\[INFO\]' "$data/log" || true)
+        if printf '%s\n' "$errors" | grep -q '^\[[^]]*\] '; then
+          printf '%s\n' "$errors" | awk -v tag="[$1]" '$1 == tag'
+        else
+          printf '%s\n' "$errors" | awk -v host="$1" '/acme:error:/ { n = split($0, word, /[^A-Za-z0-9.*-]+/); for (i = 1; i <= n; i++) if (word[i] == host) print }'
+        fi | summary
+      }
+      summary() { tail -n 1 | sed 's/.*acme:error://; s/^[0-9/]* [0-9:]* //' | tr -cd '[:print:]' | cut -c1-300; }
+      install() {
+        new=$(find "$data/certificates" -name '*.pem')
+        for host in $all; do
+          if covers "$current" "$host" && ! covers "$new" "$host"; then
+            pryvd var set --secret "https.previous.pem=@$current" >/dev/null
+            cp "$current" "$previous"
+            break
+          fi
+        done
+        cp "$new" "$current"
+        report
+        pryvd var set --secret "https.pem=@$current"
+      }
+
+      saved= is_registered_again=
+      while needs_request; do
+        if [ -z "$saved" ]; then
+          need lego
+          if [ -s account ]; then base64 -d account | tar -C "$data" -xzm; fi
+          saved=$(cat account; [ -s account ] || archive)
+          # The proxies learn this instance's port when the run starts. Give them time to reload.
+          sleep 1
+        fi
+        if request; then install; break; fi
+        if [ -z "$is_registered_again" ] && grep -q accountDoesNotExist "$data/log"; then
+          is_registered_again=yes
+          find "$data/accounts" -name account.json -delete
+          continue
+        fi
+        # Try again without the names that were refused. Any other failure ends the run.
+        accepted=
+        for host in $names; do
+          error=$(error_for "$host")
+          if [ -n "$error" ]; then echo "$host refused $error" >>"$problems"; else accepted="$accepted $host"; fi
+        done
+        if [ "$(echo $accepted)" = "$(echo $names)" ]; then
+          error=$(summary <"$data/log")
+          for host in $names; do echo "$host failed $error" >>"$problems"; done
+          break
+        fi
+        names=$accepted
       done
-      if [ $# = 0 ]; then echo "no host name leads here yet"; exit 0; fi
-      if [ -z "$missing" ] && ! is_due; then echo "the certificate is good until $(of -enddate | cut -d= -f2)"; exit 0; fi
-      export EXEC_PATH="$PRYVD_FILES/dns.sh" EXEC_SEQUENCE_INTERVAL=1
-      rm -rf "$PRYVD_DATA/new"
-      lego $first --accept-tos --email "$EMAIL" --server "$server" --path "$PRYVD_DATA/new" --pem $how "$@" $last
-      set +f
-      pryvd var set --secret "https.pem=@$(echo "$PRYVD_DATA"/new/certificates/*.pem)"
+      report
+      if [ -s "$current" ]; then echo "the certificate is good until $(of -enddate | cut -d= -f2)"; else echo "there is no certificate yet"; fi
+      rm -rf "$current" "$previous" "$data/certificates"
+      ! grep -E '^[^ ]+ (refused|failed)' "$problems"
   - path: dns.sh       # lego calls this with 'present' or 'cleanup', a record name and a TXT value
     mode: 0700
     text: |

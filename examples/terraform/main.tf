@@ -1,54 +1,102 @@
-# Machines that join a cluster automatically. Each gets its own token and a configuration like ../cloud-init/node.yaml. Replace
-# terraform_data.machine with your provider's machine resource.
-# Create the tokens first, on any node:
-#   for i in 4 5 6; do pryvd token create --ttl 1h | head -n 1; done
-variable "peers" {
-  description = "Addresses of existing members"
-  type        = list(string)
+# Machines for a cluster at Hetzner Cloud, on different hosts and behind a firewall.
+#   export HCLOUD_TOKEN=...
+#   terraform init && terraform apply -var ssh_key=NAME
+# Then run the command in the output 'create'. To grow the cluster, raise 'machines', apply, and run 'pryvd node add'.
+#
+# What was run: 'terraform fmt' parses this file in the project's tests, and 'pryvd cluster create' is tested on machines with the
+# same operating system. What was not run: 'terraform validate', 'plan' and 'apply', which need the provider and an account.
+terraform {
+  required_providers {
+    hcloud = {
+      source  = "hetznercloud/hcloud"
+      version = "~> 1.45"
+    }
+  }
 }
 
-variable "tokens" {
-  description = "A join token for each new machine, keyed by machine name"
-  type        = map(string)
-  sensitive   = true
-}
-
-variable "datacenter" {
-  description = "Datacenter of the machines; instances are spread across datacenters"
+variable "ssh_key" {
+  description = "Name of an ssh key in the Hetzner project; it may log in as root"
   type        = string
-  default     = "default"
 }
 
-locals {
-  # The names are not secret, and Terraform cannot use a sensitive map in for_each.
-  user_data = {
-    for name in nonsensitive(keys(var.tokens)) : name => join("\n", ["#cloud-config", yamlencode({
-      hostname = name
-      write_files = [
-        { path = "/etc/pryvd/join-token", permissions = "0600", content = "${var.tokens[name]}\n" },
-        {
-          path = "/etc/pryvd/pryvd.yaml"
-          content = yamlencode({
-            datacenter = var.datacenter
-            peers      = var.peers
-            token_file = "/etc/pryvd/join-token"
-          })
-        },
-      ]
-    })])
+variable "cluster" {
+  description = "Name of the cluster, and the prefix of the machines' names"
+  type        = string
+  default     = "prod"
+}
+
+variable "machines" {
+  description = "Number of machines; three survive the loss of one"
+  type        = number
+  default     = 3
+}
+
+variable "server_type" {
+  type    = string
+  default = "cx23"
+}
+
+variable "location" {
+  type    = string
+  default = "nbg1"
+}
+
+resource "hcloud_placement_group" "nodes" {
+  name = var.cluster
+  type = "spread"
+}
+
+resource "hcloud_server" "node" {
+  count              = var.machines
+  name               = "${var.cluster}-${count.index + 1}"
+  image              = "debian-12"
+  server_type        = var.server_type
+  location           = var.location
+  placement_group_id = hcloud_placement_group.nodes.id
+  ssh_keys           = [var.ssh_key]
+  labels             = { pryvd = var.cluster }
+
+  # A changed image or key would replace the machine, and its data would be lost.
+  lifecycle {
+    ignore_changes = [image, ssh_keys]
   }
 }
 
-resource "terraform_data" "machine" {
-  for_each = local.user_data
-  input = {
-    name      = each.key
-    user_data = each.value
+resource "hcloud_firewall" "nodes" {
+  name = var.cluster
+
+  apply_to {
+    label_selector = "pryvd=${var.cluster}"
+  }
+
+  dynamic "rule" {
+    for_each = ["22", "80", "443"]
+    content {
+      direction  = "in"
+      protocol   = "tcp"
+      port       = rule.value
+      source_ips = ["0.0.0.0/0", "::/0"]
+    }
+  }
+
+  # The peer port (TCP) and the private network (UDP) are open only between the nodes.
+  dynamic "rule" {
+    for_each = ["tcp", "udp"]
+    content {
+      direction  = "in"
+      protocol   = rule.value
+      port       = "7411"
+      source_ips = formatlist("%s/32", hcloud_server.node[*].ipv4_address)
+    }
   }
 }
 
-output "user_data" {
-  description = "User data for each machine, keyed by name; the machine image must contain the package"
-  value       = local.user_data
-  sensitive   = true
+output "addresses" {
+  description = "Point the host names of your routes at these addresses"
+  value       = hcloud_server.node[*].ipv4_address
+}
+
+output "create" {
+  description = "Installs pryvd on the machines and creates the cluster"
+  value       = "pryvd cluster create ${var.cluster} ${join(" ", formatlist("root@%s", hcloud_server.node[*].ipv4_address))}"
 }

@@ -14,8 +14,13 @@ need man man-db
 need shellcheck shellcheck
 need ip iproute2
 need nft nftables
+need pebble pebble
+need ssh openssh-client
+need curl curl
 need ansible-playbook ansible-core
 need cloud-init cloud-init
+[ -d /usr/lib/postgresql ] || packages="$packages postgresql"
+[ -x /bin/busybox ] || packages="$packages busybox-static"
 /usr/bin/python3 -c 'import grpc' 2>/dev/null || packages="$packages python3-grpcio"
 /usr/bin/python3 -c 'import yaml' 2>/dev/null || packages="$packages python3-yaml"
 

@@ -68,7 +68,7 @@ class Machine:
             subprocess.run(["mount", "-o", "loop", image, written], check=True)
         for part in (self.root, written / "upper", written / "work"):
             part.mkdir()
-        layers = f"lowerdir={OUT / 'tree'},upperdir={written / 'upper'},workdir={written / 'work'}"
+        layers = f"lowerdir={lab.tree},upperdir={written / 'upper'},workdir={written / 'work'}"
         subprocess.run(["mount", "-t", "overlay", "overlay", "-o", layers, self.root], check=True)
         self.write("/etc/hostname", self.name + "\n")
         self.write("/etc/machine-id", "")
@@ -220,8 +220,10 @@ class Lab:
 
     _made = 0
 
-    def __init__(self, machines, disk=0):
-        """`disk` is the size of each machine's writable disk in MiB; 0 uses the host's disk without a limit."""
+    def __init__(self, machines, disk=0, tree="tree"):
+        """`disk` is the size of each machine's writable disk in MiB; 0 uses the host's disk without a limit.
+        `tree` is "bare" for the machines of bare.sh."""
+        self.tree = OUT / tree
         Lab._made += 1
         self.prefix = f"pm{os.getpid()}x{Lab._made}"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pryvd-machines-", dir=OUT))

@@ -34,7 +34,10 @@ boot() {
     for hierarchy in systemd unified memory; do
       [ ! -d "/sys/fs/cgroup/$hierarchy" ] || echo $BASHPID >"/sys/fs/cgroup/$hierarchy/$ns/cgroup.procs"
     done
+    # Containers and the private network change the settings of the network namespace, which belongs to this machine alone.
+    export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
     exec setsid systemd-nspawn -q -D "$root" -M "$ns" --boot --register=no --keep-unit --console=pipe --resolv-conf=off --timezone=off --system-call-filter=@keyring \
+      --capability=CAP_NET_ADMIN \
       --network-namespace-path="/run/netns/$ns" >"$root.console" 2>&1 </dev/null
   ) >&2 &
   nspawn=$!

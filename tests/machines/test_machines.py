@@ -10,6 +10,7 @@ from components import Component, running
 from on_machines import OnMachines, seconds_since
 from operating import Walk
 from test_instances import Checking, GoingDown, Moving  # noqa: F401: imported so that they run with this module.
+from test_setup import Creating  # noqa: F401
 from writers import Writers
 
 # The score of `systemd-analyze security`, from 0 (fully restricted) to 10 (unrestricted). The unit file explains each omitted

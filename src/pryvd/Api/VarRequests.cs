@@ -94,6 +94,11 @@ internal static class VarRequests
             throw Errors.Invalid(rejection.Message);
         }
 
+        if (FrontDoorVars.Validate(name.Key, json) is { } proxyError)
+        {
+            throw Errors.Invalid(proxyError);
+        }
+
         // Validate the backup schedule fully on the API side. The replicated command checks only the syntax, because full
         // validation depends on a library.
         return

@@ -17,6 +17,7 @@ internal static class CommandTree
         ("dev", globals => globals.HasDaemon ? DevVerb.Create(globals) : Verb.LinuxOnly("dev")),
         ("run", globals => globals.HasDaemon ? RunVerb.Create(globals) : Verb.LinuxOnly("run")),
         ("guard", globals => globals.HasDaemon ? GuardVerb.Create(globals) : Verb.LinuxOnly("guard")),
+        ("cluster", globals => Noun("cluster", "Set up a cluster on bare machines, over ssh", ClusterCreate.Create(globals))),
         ("init", InitVerb.Create),
         ("join", JoinVerb.Create),
         ("leave", LeaveVerb.Create),
@@ -31,6 +32,7 @@ internal static class CommandTree
         ("user", Users),
         ("route", Routes),
         ("network", Networks),
+        ("https", Https),
         ("traffic", TrafficVerb.Create),
         ("logs", LogsVerb.Create),
         ("exec", ExecVerb.Create),
@@ -139,7 +141,7 @@ internal static class CommandTree
     private static Verb Tokens(GlobalOptions globals) =>
         Noun(
             "token",
-            "Tokens that admit one node each",
+            "Tokens that admit new nodes",
             TokenCreate.Create(globals),
             TokenList.Create(globals),
             TokenRevoke.Create(globals)
@@ -165,6 +167,15 @@ internal static class CommandTree
             NetworkStatus.Create(globals),
             NetworkEnable.Create(globals),
             NetworkDisable.Create(globals)
+        );
+
+    private static Verb Https(GlobalOptions globals) =>
+        Noun(
+            "https",
+            "HTTPS and certificates for the host names of routes",
+            HttpsEnable.Create(globals),
+            HttpsStatus.Create(globals),
+            HttpsExport.Create(globals)
         );
 
     private static Verb Events(GlobalOptions globals) =>
@@ -218,6 +229,7 @@ internal static class CommandTree
             "The machines of the cluster",
             NodeList.Create(globals),
             NodeShow.Create(globals),
+            NodeAdd.Create(globals),
             NodeCommission.Create(globals),
             NodeDecommission.Create(globals),
             NodeCordon.Create(globals),

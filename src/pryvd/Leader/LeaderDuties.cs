@@ -48,6 +48,7 @@ internal sealed class LeaderDuties(
     private readonly DiscoveryPoller _discovery = new(session, run);
     private readonly DeadNodeRetirer _retirement = new(session, members, leaderLoop.SilenceOf);
     private readonly BackupScheduler _backupScheduler = new(session);
+    private readonly FrontDoorUpkeep _frontDoor = new(session, host.Clock);
     private readonly UserTombstonePruner _tombstonePruner = new(session);
     private readonly UserRebalancer _userRebalancer = new(session, () => leaderLoop.ScoreOf, TimeSpan.FromMinutes(1));
     private readonly InstanceRebalanceDuty _instanceRebalancer = new(session, () => leaderLoop.Input, TimeSpan.FromMinutes(1));
@@ -118,6 +119,7 @@ internal sealed class LeaderDuties(
         await TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
         await TryAsync("expired deleted components", () => PurgeAsync(state));
         await TryAsync("backups that are due", () => _backupScheduler.RunAsync(state));
+        await TryAsync("the HTTPS components", () => _frontDoor.RunAsync(state));
         await TryAsync("users who left long ago", () => _tombstonePruner.RunAsync(state));
         await TryAsync("users on nodes that are short of resources", () => _userRebalancer.RunAsync(state));
         await TryAsync("instances on nodes that are short of resources", () =>

@@ -119,7 +119,8 @@ public sealed class ContextTests : IAsyncLifetime
                 new Var { Key = "pryvd.backup.to", Json = "\"/mnt/backups\"" },
             },
         });
-        var elsewhere = await RunAsync("backup list --context far", ("PATH", tools));
+        _there.On<ListNodesRequest>(_ => new ListNodesReply());
+        var elsewhere = await RunAsync("backup restore core/0 --to ./restored --context far", ("PATH", tools));
         Assert.Equal(ExitCode.WrongUsage, elsewhere.ExitCode);
         Assert.Contains("run the command on a node, such as far.example", elsewhere.Error.ToString(), StringComparison.Ordinal);
 
@@ -189,7 +190,7 @@ public sealed class ContextTests : IAsyncLifetime
 
         using var connection = new Connection(
             SshPipe.Open(ContextAddress.Parse($"ssh://far.example{_there.Socket}")!, terminal, TimeSpan.FromSeconds(30), default),
-            "far.example"
+            ContextAddress.Parse("ssh://far.example")!
         );
         await Task.WhenAll(
             Enumerable.Range(0, 20).Select(async _ => await connection.Tokens.ListTokensAsync(new ListTokensRequest()))
@@ -209,6 +210,40 @@ public sealed class ContextTests : IAsyncLifetime
 
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("has not reached far.example in time", run.Error.ToString(), StringComparison.Ordinal);
+    }
+
+    [ProgramFact("sshd")]
+    public async Task A_context_learns_the_other_nodes_and_uses_them_but_never_a_node_of_another_cluster()
+    {
+        // All host names lead to the same daemon, which plays a different node each time.
+        var tools = await SshAsync(
+            "\nHost n1.example\n  Include " + _home.In("n1") + "\nHost *"
+        );
+        var status = new StatusReply
+        {
+            ClusterId = "one",
+            Node = "n1",
+            Quorum = true,
+            Members =
+            {
+                new Member { Name = "n1", Address = "10.0.0.1:7411" },
+                new Member { Name = "n2", Address = "10.0.0.2:7411" },
+            },
+        };
+        _there.On<StatusRequest>(_ => status);
+        await OkAsync($"context add far ssh://n1.example{_there.Socket}");
+        await OkAsync("token list --context far", ("PATH", tools));
+
+        await File.WriteAllTextAsync(_home.In("n1"), "ProxyCommand false\n");
+        status.Node = "n2";
+        var other = await OkAsync("token list --context far", ("PATH", tools));
+        Assert.Contains("using n2.example", other.Error.ToString(), StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Failed, (await RunAsync("leave --yes --context far", ("PATH", tools))).ExitCode);
+        Assert.Empty(_there.RequestsOf<LeaveRequest>());
+
+        status.ClusterId = "two";
+        Assert.Equal(ExitCode.Failed, (await RunAsync("token list --context far", ("PATH", tools))).ExitCode);
+        Assert.Equal((0, 2), RequestCounts());
     }
 
     /// <summary>Creates an ssh wrapper with its own keys and server, and returns a PATH that starts with it.</summary>

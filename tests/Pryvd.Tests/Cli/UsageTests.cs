@@ -184,6 +184,8 @@ public sealed class UsageTests
             "event list",
             "event watch",
             "guard",
+            "https export",
+            "https status",
             "job list",
             "job show",
             "job watch",

@@ -44,8 +44,10 @@ internal static partial class WrittenCommands
             var arguments = Split(isQuoted ? rest[..rest.IndexOf(quote, StringComparison.Ordinal)] : rest).ToArray();
 
             // The word pryvd also appears in ordinary prose, which is not a command.
+            var isProse = !isQuoted && arguments is ["cluster", ..] && arguments is not [_, "create", ..];
             if (
                 arguments.Length > 0
+                && !isProse
                 && (
                     isQuoted
                     || (isCode && (_topLevelCommands.Contains(arguments[0]) || LinePrefix().IsMatch(line[..found.Index])))

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Backup;
+using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 
@@ -65,7 +66,9 @@ internal sealed class BackupLocationOptions
     public static BackupCatalog CatalogOf(Call call, Repository repository) =>
         call.Timeout is { } timeout ? new BackupCatalog(repository) { OpenTimeout = timeout } : new BackupCatalog(repository);
 
-    public async Task<Repository> OpenAsync(Call call)
+    /// <param name="mayRunOnNode">False if the command writes files on this machine.</param>
+    /// <exception cref="RunOnNodeException">The cluster's backups are in a folder on the nodes.</exception>
+    public async Task<Repository> OpenAsync(Call call, bool mayRunOnNode = true)
     {
         if (ExplicitLocation(call) is { } named)
         {
@@ -87,17 +90,44 @@ internal sealed class BackupLocationOptions
         }
 
         var settings = await ReadSettings(call, reveal: true);
-        return settings.GetValueOrDefault(BackupSettings.ToKey) is { } location
-            ? await OpenAsync(
-                call,
-                location,
-                Environment(settings),
-                ". If this machine has that folder at another path, pass the path with --place, and a file with the key with --key-file"
-            )
-            : throw CliException.Failed(
+        var location = settings.GetValueOrDefault(BackupSettings.ToKey)
+            ?? throw CliException.Failed(
                 "The cluster has no backup location yet.",
                 "set one with 'pryvd backup setup'; for the backups of another cluster add --place"
             );
+        if (mayRunOnNode)
+        {
+            RequireLocalAccess(call, location);
+        }
+
+        return await OpenAsync(
+            call,
+            location,
+            Environment(settings),
+            ". If this machine has that folder at another path, pass the path with --place, and a file with the key with --key-file"
+        );
+    }
+
+    /// <summary>Moves the command to a node if the location is a folder on the nodes and this is another machine.</summary>
+    /// <exception cref="RunOnNodeException">The command must run on a node.</exception>
+    public static void RequireLocalAccess(Call call, string location)
+    {
+        if (call.Daemon.Address is not { } connected)
+        {
+            return;
+        }
+
+        if (BackupLocations.NodeOf(location) is { } node)
+        {
+            var contexts = ContextFile.Read(call.Terminal);
+            var login = contexts.NodesOf(call.ContextName ?? contexts.Current).Logins.GetValueOrDefault(node);
+            throw new RunOnNodeException(ContextAddress.Parse(login ?? "") ?? connected);
+        }
+
+        if (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null)
+        {
+            throw new RunOnNodeException(connected);
+        }
     }
 
     /// <summary>Opens a backup location of the cluster, which may be a folder on another node.</summary>

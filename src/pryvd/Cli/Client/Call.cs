@@ -15,11 +15,15 @@ internal sealed class Call : IDisposable
 
     private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Commands that change the machine that receives them. They never go to another node of a context.</summary>
+    private static readonly string[] _oneMachineCommands = ["init", "join", "leave", "recover"];
+
     private readonly GlobalOptions _globals;
     private readonly ParseResult _arguments;
     private readonly Lock _connecting = new();
     private Connection? _connection;
     private TimeSpan _connectDuration;
+    private volatile bool _wantsReconnect;
 
     public Call(GlobalOptions globals, ParseResult arguments, CancellationToken stop)
     {
@@ -52,8 +56,9 @@ internal sealed class Call : IDisposable
         {
             lock (_connecting)
             {
-                if (_connection is { IsTunnelClosed: true } broken)
+                if (_connection is { } broken && (broken.IsTunnelClosed || _wantsReconnect))
                 {
+                    _wantsReconnect = false;
                     _connection = Reconnect(broken);
                 }
 
@@ -147,6 +152,9 @@ internal sealed class Call : IDisposable
     /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
     public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None);
 
+    /// <summary>Makes the next use of <see cref="Daemon"/> choose a node of the context again.</summary>
+    public void ReconnectOnNextUse() => _wantsReconnect = true;
+
     public void Dispose() => _connection?.Dispose();
 
     /// <summary>
@@ -162,16 +170,18 @@ internal sealed class Call : IDisposable
         }
 
         var contexts = ContextFile.Read(Terminal);
-        var address = contexts.Find(ContextName ?? contexts.Current);
+        var name = ContextName ?? contexts.Current;
+        var address = contexts.Find(name);
         if (address.Host is null)
         {
             return new Connection(address.Socket);
         }
 
         var start = Terminal.Clock.GetTimestamp();
-        var connection = OperatingSystem.IsWindows()
-            ? new Connection(SshPipe.Open(address, Terminal, Timeout, Stop), address.Host)
-            : new Connection(SshTunnel.Open(address, Terminal, Timeout, Stop), address.Host);
+        var connector = new ContextConnector(Terminal, name, address, Timeout, Stop);
+        var connection = _oneMachineCommands.Contains(_arguments.CommandResult.Command.Name)
+            ? connector.ConnectToSaved()
+            : connector.ConnectToAny(contexts.NodesOf(name));
         _connectDuration = Terminal.Clock.GetElapsedTime(start);
         return connection;
     }

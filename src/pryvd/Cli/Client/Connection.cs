@@ -45,12 +45,12 @@ internal sealed class Connection : IDisposable
     }
 
     /// <summary>Connects to a remote daemon through a socket that ssh forwards.</summary>
-    public Connection(SshTunnel tunnel, string host)
-        : this(tunnel.Socket) => (_tunnel, Host) = (tunnel, host);
+    public Connection(SshTunnel tunnel, ContextAddress address)
+        : this(tunnel.Socket) => (_tunnel, Address) = (tunnel, address);
 
     /// <summary>Connects to a remote daemon on platforms where ssh cannot forward a socket.</summary>
-    public Connection(SshPipe pipe, string host)
-        : this(pipe.Socket, pipe.OpenAsync, GrpcTransport.Over(pipe.OpenAsync)) => (_pipe, Host) = (pipe, host);
+    public Connection(SshPipe pipe, ContextAddress address)
+        : this(pipe.Socket, pipe.OpenAsync, GrpcTransport.Over(pipe.OpenAsync)) => (_pipe, Address) = (pipe, address);
 
     /// <summary>The daemon's socket, or the local socket that is forwarded to it.</summary>
     public string Socket { get; }
@@ -59,7 +59,10 @@ internal sealed class Connection : IDisposable
     public Func<CancellationToken, ValueTask<Stream>> OpenAsync { get; }
 
     /// <summary>The daemon's host, or null for the local machine.</summary>
-    public string? Host { get; }
+    public string? Host => Address?.Host;
+
+    /// <summary>The daemon's ssh address, or null for the local machine.</summary>
+    public ContextAddress? Address { get; }
 
     /// <summary>Whether the ssh process of the tunnel has exited.</summary>
     public bool IsTunnelClosed => _tunnel?.HasExited ?? false;

@@ -13,6 +13,29 @@ internal sealed partial record ContextAddress(string Socket, string? Host = null
 {
     public const string Syntax = "ssh://[USER@]HOST[:PORT][/SOCKET], or the path of a socket";
 
+    /// <summary>The arguments that tell ssh where to log in. They must be the last ones before the remote command.</summary>
+    public string[] SshTarget =>
+        [
+            .. Port is { } port ? ["-p", port.ToString(CultureInfo.InvariantCulture)] : Array.Empty<string>(),
+            .. User is { } user ? ["-l", user] : Array.Empty<string>(),
+            "--",
+            Host!,
+        ];
+
+    /// <summary>Returns the address in the form that <see cref="Parse"/> reads.</summary>
+    public override string ToString()
+    {
+        if (Host is null)
+        {
+            return Socket;
+        }
+
+        var user = User is null ? "" : User + "@";
+        var host = Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host;
+        var port = Port is null ? "" : $":{Port}";
+        return $"ssh://{user}{host}{port}{(Socket == DaemonOptions.DefaultSocket ? "" : Socket)}";
+    }
+
     /// <summary>Returns null if the text is neither a socket path nor an ssh URL.</summary>
     public static ContextAddress? Parse(string text)
     {

@@ -24,6 +24,13 @@ internal sealed class ContextFile
     /// <summary>The address of each context by name, excluding <see cref="Default"/>.</summary>
     public SortedDictionary<string, string> Addresses { get; }
 
+    /// <summary>What each context has learned about its cluster. Older versions ignore this part of the file.</summary>
+    public SortedDictionary<string, KnownNodes> Nodes { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The folder that contains the file.</summary>
+    /// <exception cref="CliException">The user has no home folder.</exception>
+    public string Folder => Path.GetDirectoryName(RequirePath())!;
+
     /// <summary>Reads the file. Returns an empty set of contexts if it does not exist.</summary>
     public static ContextFile Read(Terminal terminal)
     {
@@ -37,11 +44,17 @@ internal sealed class ContextFile
         {
             var root = JsonNode.Parse(File.ReadAllText(path))!.AsObject();
             var addresses = root["contexts"]!.AsObject().ToDictionary(item => item.Key, item => item.Value!.GetValue<string>());
-            return new ContextFile(
+            var file = new ContextFile(
                 path,
                 root["current"]!.GetValue<string>(),
                 new SortedDictionary<string, string>(addresses, StringComparer.Ordinal)
             );
+            foreach (var (name, nodes) in root["nodes"]?.AsObject() ?? [])
+            {
+                file.Nodes[name] = KnownNodes.FromJson(nodes!);
+            }
+
+            return file;
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException or NullReferenceException)
         {
@@ -54,12 +67,14 @@ internal sealed class ContextFile
 
     public void Write()
     {
-        var path = _path ?? throw CliException.Failed("There is no home folder to keep contexts in: HOME is not set.");
-        DurableFile.CreateFolder(Path.GetDirectoryName(path)!);
+        var path = RequirePath();
+        DurableFile.CreateFolder(Folder);
+        var nodes = Nodes.Where(item => Addresses.ContainsKey(item.Key));
         var text = new JsonObject
         {
             ["current"] = Current,
             ["contexts"] = new JsonObject(Addresses.Select(item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value))),
+            ["nodes"] = new JsonObject(nodes.Select(item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value.ToJson()))),
         };
         DurableFile.Write(
             path,
@@ -81,12 +96,17 @@ internal sealed class ContextFile
             : throw NotFound(name);
     }
 
+    public KnownNodes NodesOf(string name) => Nodes.GetValueOrDefault(name) ?? KnownNodes.None;
+
     public CliException NotFound(string name) =>
         new(
             ExitCode.NotFound,
             $"There is no context '{Formatting.Visible.Sanitize(name)}'.{Model.SpellingSuggestion.Hint(name, Addresses.Keys.Append(Default))}",
             "'pryvd context list' shows the contexts; 'pryvd context add' creates one"
         );
+
+    private string RequirePath() =>
+        _path ?? throw CliException.Failed("There is no home folder to keep contexts in: HOME is not set.");
 
     private static string? PathOf(Terminal terminal)
     {

@@ -1,6 +1,4 @@
-using System.ComponentModel;
 using System.Diagnostics;
-using System.Globalization;
 
 namespace Pryvd.Cli.Contexts;
 
@@ -24,23 +22,29 @@ internal sealed class SshPipe : IDisposable
     public string Socket => _to.Socket;
 
     /// <inheritdoc cref="SshTunnel.Open"/>
-    public static SshPipe Open(ContextAddress to, Terminal terminal, TimeSpan? timeout, CancellationToken stop)
+    public static SshPipe Open(
+        ContextAddress to,
+        Terminal terminal,
+        TimeSpan? timeout,
+        CancellationToken stop,
+        TimeSpan? connectTimeout = null
+    )
     {
         var pipe = new SshPipe(to, terminal);
-        pipe._first = pipe.Connect(timeout, stop);
+        pipe._first = pipe.Connect(timeout, connectTimeout, stop);
         return pipe;
     }
 
     /// <summary>Opens another connection to the socket.</summary>
     /// <exception cref="CliException">ssh can no longer reach the machine.</exception>
     public async ValueTask<Stream> OpenAsync(CancellationToken cancel) =>
-        Interlocked.Exchange(ref _first, null) ?? await Task.Run(() => Connect(null, cancel), cancel);
+        Interlocked.Exchange(ref _first, null) ?? await Task.Run(() => Connect(null, null, cancel), cancel);
 
     public void Dispose() => _first?.Dispose();
 
-    private ProcessStream Connect(TimeSpan? timeout, CancellationToken stop)
+    private ProcessStream Connect(TimeSpan? timeout, TimeSpan? connectTimeout, CancellationToken stop)
     {
-        var ssh = Start();
+        var ssh = Start(connectTimeout);
         try
         {
             SshLogin.Wait(ssh, _to.Host!, _terminal, timeout, () => true, stop);
@@ -53,46 +57,18 @@ internal sealed class SshPipe : IDisposable
         }
     }
 
-    private Process Start()
+    private Process Start(TimeSpan? connectTimeout)
     {
-        string[] arguments =
-        [
-            "-T",
-            "-o",
-            "RemoteCommand=none",
-            "-o",
-            "ServerAliveInterval=10",
-            .. _to.Port is { } port ? ["-p", port.ToString(CultureInfo.InvariantCulture)] : Array.Empty<string>(),
-            .. _to.User is { } user ? ["-l", user] : Array.Empty<string>(),
-            "--",
-            _to.Host!,
-            $"echo {SshLogin.Ready}; exec pryvd {Verb} --socket '{_to.Socket.Replace("'", @"'\''", StringComparison.Ordinal)}'",
-        ];
-        var start = new ProcessStartInfo(FindSsh(), arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var command = $"echo {SshLogin.Ready}; exec pryvd {Verb} --socket {Specs.Units.ShellQuote.Quote(_to.Socket)}";
+        var start = SshProcess.Describe(_to, _terminal, ["-T", .. SshProcess.ConnectTimeout(connectTimeout)], command);
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
         if (OperatingSystem.IsWindows())
         {
             // Keep Ctrl-C from reaching ssh, because the CLI may still need to call the daemon before it exits.
             start.CreateNewProcessGroup = true;
         }
 
-        try
-        {
-            return Process.Start(start)!;
-        }
-        catch (Win32Exception)
-        {
-            throw CliException.Failed(
-                "There is no ssh on this machine.",
-                "install OpenSSH; on Windows it is an optional feature"
-            );
-        }
+        return SshProcess.Start(start);
     }
-
-    /// <summary>Returns the first ssh in PATH. On Windows, the system resolves the name itself.</summary>
-    private string FindSsh() =>
-        (_terminal.Environment("PATH") ?? "")
-            .Split(Path.PathSeparator)
-            .Select(folder => Path.Combine(folder, "ssh"))
-            .FirstOrDefault(File.Exists)
-        ?? "ssh";
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 
 namespace Pryvd.Cli.Contexts;
 
@@ -44,20 +43,13 @@ internal sealed class SshTunnel : IDisposable
     private readonly string[] _to;
     private readonly Process _ssh;
 
-    private SshTunnel(ContextAddress to, Func<string, string?> environment)
+    private SshTunnel(ContextAddress to, Func<string, string?> environment, TimeSpan? connectTimeout)
     {
         Socket = Path.Combine(_folder.FullName, "s");
         _environment = environment;
-        _to =
-        [
-            "-L",
-            $"{Socket}:{to.Socket}",
-            .. to.Port is { } port ? ["-p", port.ToString(CultureInfo.InvariantCulture)] : Array.Empty<string>(),
-            .. to.User is { } user ? ["-l", user] : Array.Empty<string>(),
-            "--",
-            to.Host!,
-        ];
-        _ssh = Start(LaunchScript, ["-T", .. Settings.SelectMany(setting => new[] { "-o", setting }), .. _to, RemoteCommand]);
+        _to = ["-L", $"{Socket}:{to.Socket}", .. to.SshTarget];
+        var settings = Settings.SelectMany(setting => new[] { "-o", setting });
+        _ssh = Start(LaunchScript, ["-T", .. settings, .. SshProcess.ConnectTimeout(connectTimeout), .. _to, RemoteCommand]);
     }
 
     public string Socket { get; }
@@ -66,10 +58,17 @@ internal sealed class SshTunnel : IDisposable
 
     /// <summary>Returns once the socket is forwarded. Prompts and errors of ssh go to the terminal.</summary>
     /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
+    /// <param name="connectTimeout">The time until the server must answer, or null for the user's ssh setting.</param>
     /// <exception cref="CliException">The connection could not be established.</exception>
-    public static SshTunnel Open(ContextAddress to, Terminal terminal, TimeSpan? timeout, CancellationToken stop)
+    public static SshTunnel Open(
+        ContextAddress to,
+        Terminal terminal,
+        TimeSpan? timeout,
+        CancellationToken stop,
+        TimeSpan? connectTimeout = null
+    )
     {
-        var tunnel = new SshTunnel(to, terminal.Environment);
+        var tunnel = new SshTunnel(to, terminal.Environment, connectTimeout);
         try
         {
             SshLogin.Wait(tunnel._ssh, to.Host!, terminal, timeout, () => File.Exists(tunnel.Socket), stop);

@@ -9,9 +9,9 @@ internal static class RootHelp
 {
     private static readonly (string Title, string[] Names)[] _groups =
     [
-        ("Begin", ["dev", "init", "join", "leave", "token"]),
+        ("Begin", ["dev", "cluster", "init", "join", "leave", "token"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "job"]),
-        ("Workloads", ["component", "route", "network", "traffic", "user", "logs", "exec"]),
+        ("Workloads", ["component", "route", "https", "network", "traffic", "user", "logs", "exec"]),
         ("Set", ["var", "notify"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
         ("The daemon and this tool", ["context", "run", "guard", "check-config", "completion", "version"]),

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Contexts;
 
 namespace Pryvd.Cli.Parsing;
 
@@ -30,7 +31,7 @@ internal sealed class Verb(string name, string description, params string[] exam
                 using var call = new Call(globals, parsed, stop);
                 try
                 {
-                    return await action(call);
+                    return await RunAsync(call, parsed, action);
                 }
                 catch (Exception e)
                 {
@@ -39,5 +40,17 @@ internal sealed class Verb(string name, string description, params string[] exam
             }
         );
         return this;
+    }
+
+    private static async Task<int> RunAsync(Call call, ParseResult parsed, Func<Call, Task<int>> action)
+    {
+        try
+        {
+            return await action(call);
+        }
+        catch (RunOnNodeException remote)
+        {
+            return await CommandOnNode.RunAsync(call, parsed, remote.Node);
+        }
     }
 }

@@ -57,7 +57,7 @@ internal static class BackupRestore
             yes,
         }.WithAction(globals, async call =>
         {
-            var repository = await location.OpenAsync(call);
+            var repository = await location.OpenAsync(call, mayRunOnNode: !await IsLocalFolderAsync(call, call.Value(to), location));
             var copies = await choice.CandidatesAsync(
                 call,
                 location,
@@ -125,6 +125,18 @@ internal static class BackupRestore
                 call.Value(mayLeave)
             );
         });
+    }
+
+    /// <summary>Whether the target is a folder on this machine while the cluster is reached over ssh.</summary>
+    private static async Task<bool> IsLocalFolderAsync(Call call, string? target, BackupLocationOptions location)
+    {
+        if (target is null || location.ExplicitLocation(call) is not null || call.Daemon.Host is null)
+        {
+            return false;
+        }
+
+        var reply = await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options));
+        return reply.Nodes.All(node => node.Name != target);
     }
 
     /// <summary>Starts the job and follows it unless detached.</summary>

@@ -14,8 +14,12 @@ internal static class ContextList
             var file = ContextFile.Read(call.Terminal);
             var used = call.ContextName ?? file.Current;
             var all = file.Addresses.Prepend(KeyValuePair.Create(ContextFile.Default, DaemonOptions.DefaultSocket)).ToList();
-            var table = new TextTable("USED", "NAME", "ADDRESS");
-            all.ForEach(context => table.Row(context.Key == used ? "*" : "", context.Key, context.Value));
+            var table = new TextTable("USED", "NAME", "ADDRESS", "NODES");
+            foreach (var (name, address) in all)
+            {
+                table.Row(name == used ? "*" : "", name, address, string.Join(", ", file.NodesOf(name).Names));
+            }
+
             var json = new JsonArray([
                 .. all.Select(context =>
                     (JsonNode)

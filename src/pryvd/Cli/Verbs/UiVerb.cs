@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
+using Grpc.Core;
+using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 
@@ -9,6 +11,9 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UiVerb
 {
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
+
     public static Verb Create(GlobalOptions globals)
     {
         var port = new Option<int>("--port") { Description = "Port on this machine [default: any free port]", HelpName = "PORT" };
@@ -31,7 +36,7 @@ internal static class UiVerb
             noBrowser,
         }.WithAction(globals, async call =>
         {
-            await using var page = await OpenAsync(call.Daemon, call.Value(port));
+            await using var page = await OpenAsync(call, call.Value(port));
             var hasBrowser = !call.Value(noBrowser) && call.Terminal.OutIsTerminal && TryBrowse(page.OneTimeAddress);
             call.Terminal.Out.WriteLine(
                 $"{(hasBrowser ? "Your browser opens the" : "The")} dashboard{(call.Daemon.Host is { } host ? $" of {host}" : "")}: {page.Address}"
@@ -41,11 +46,13 @@ internal static class UiVerb
         });
     }
 
-    private static async Task<DashboardProxy> OpenAsync(Connection daemon, int port)
+    private static async Task<DashboardProxy> OpenAsync(Call call, int port)
     {
+        // Connect first, so that an unreachable cluster is reported before an address is printed.
+        _ = call.Daemon;
         try
         {
-            return await DashboardProxy.OpenAsync(daemon.OpenAsync, port);
+            return await DashboardProxy.OpenAsync(cancel => call.Daemon.OpenAsync(cancel), port);
         }
         catch (Exception error) when (error is IOException or SocketException)
         {
@@ -53,18 +60,31 @@ internal static class UiVerb
         }
     }
 
-    /// <summary>Waits until the user stops the command or the ssh connection is lost.</summary>
+    /// <summary>Waits until the user stops the command. If a remote node stops answering, switches to another node.</summary>
     private static async Task WaitAsync(Call call)
     {
-        var daemon = call.Daemon;
+        var isRemote = call.Daemon.Host is not null;
         while (!call.Stop.IsCancellationRequested)
         {
-            if (daemon.IsTunnelClosed)
+            await Task.Delay(CheckInterval, call.Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (isRemote && !await AnswersAsync(call))
             {
-                throw CliException.Failed("The ssh connection was closed.", "run the command again");
+                call.ReconnectOnNextUse();
             }
+        }
+    }
 
-            await Task.Delay(TimeSpan.FromSeconds(1), call.Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private static async Task<bool> AnswersAsync(Call call)
+    {
+        try
+        {
+            var daemon = call.Daemon;
+            await daemon.Cluster.GetStatusAsync(new StatusRequest(), call.StreamOptions(CheckTimeout));
+            return true;
+        }
+        catch (Exception failure) when (failure is RpcException or OperationCanceledException)
+        {
+            return false;
         }
     }
 

@@ -1,0 +1,25 @@
+using System.Net;
+using Pryvd.Identity;
+using Pryvd.Model;
+
+namespace Pryvd.Api;
+
+/// <summary>
+/// Validates the variables that become part of the HTTPS proxies' configuration. nginx rejects its whole configuration for one
+/// bad value: it would ignore all later changes of routes, and fail at its next start.
+/// </summary>
+internal static class FrontDoorVars
+{
+    /// <summary>Returns an error message, or null if the value is valid or the variable is not one of these.</summary>
+    public static string? Validate(string key, string json) =>
+        key switch
+        {
+            "https.pem" or "https.previous.pem" when ServerPem.Validate(ExtraVar.Unquote(json)) is { } error =>
+                $"{key} was not changed, because {error}. It needs the certificate, its chain and its key in PEM format.",
+            "https.behind" when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
+                $"{key} was not changed: it needs addresses or networks that are separated by spaces, such as 10.0.0.0/8.",
+            _ => null,
+        };
+
+    private static bool IsNetwork(string text) => IPAddress.TryParse(text, out _) || IPNetwork.TryParse(text, out _);
+}

@@ -1,0 +1,28 @@
+using Pryv.V1;
+using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Reads the state of the HTTPS components from the cluster.</summary>
+internal static class FrontDoorState
+{
+    /// <summary>Returns null if the variable is not set.</summary>
+    public static async Task<string?> VariableAsync(Call call, string key)
+    {
+        var reply = await Pages.All(call, new ListVarsRequest { Scope = ScopeText.Default, Prefix = key });
+        return reply.Vars.FirstOrDefault(variable => variable.Key == key) is { } found ? ExtraVar.Unquote(found.Json) : null;
+    }
+
+    public static async Task<string> FingerprintAsync(Call call)
+    {
+        var specs = new List<string>();
+        foreach (var name in FrontDoorFile.Components)
+        {
+            specs.Add((await ComponentChange.Get(call, name)).SpecJson);
+        }
+
+        return FrontDoorFile.Fingerprint(specs);
+    }
+}

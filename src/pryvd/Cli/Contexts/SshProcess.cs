@@ -1,0 +1,44 @@
+using System.ComponentModel;
+using System.Diagnostics;
+
+namespace Pryvd.Cli.Contexts;
+
+/// <summary>Starts the user's ssh to run a command on another machine.</summary>
+internal static class SshProcess
+{
+    /// <summary>The exit code with which ssh reports its own failures.</summary>
+    public const int Failed = 255;
+
+    /// <param name="options">Additional arguments for ssh.</param>
+    /// <param name="command">A command line for the remote account's shell.</param>
+    public static ProcessStartInfo Describe(ContextAddress to, Terminal terminal, IEnumerable<string> options, string command) =>
+        new(Find(terminal), ["-o", "RemoteCommand=none", "-o", "ServerAliveInterval=10", .. options, .. to.SshTarget, command]);
+
+    /// <exception cref="CliException">This machine has no ssh.</exception>
+    public static Process Start(ProcessStartInfo start)
+    {
+        try
+        {
+            return Process.Start(start)!;
+        }
+        catch (Win32Exception)
+        {
+            throw CliException.Failed(
+                "There is no ssh on this machine.",
+                "install OpenSSH; on Windows it is an optional feature"
+            );
+        }
+    }
+
+    /// <summary>Returns the arguments that limit the time until the server answers. Prompts do not count.</summary>
+    public static string[] ConnectTimeout(TimeSpan? timeout) =>
+        timeout is { } limit ? ["-o", $"ConnectTimeout={Math.Max(1, (int)limit.TotalSeconds)}"] : [];
+
+    /// <summary>Returns the first ssh in PATH. On Windows, the system resolves the name itself.</summary>
+    private static string Find(Terminal terminal) =>
+        (terminal.Environment("PATH") ?? "")
+            .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .Select(folder => Path.Combine(folder, "ssh"))
+            .FirstOrDefault(File.Exists)
+        ?? "ssh";
+}

@@ -1,0 +1,166 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Contexts;
+using Pryvd.Hosting;
+using Pryvd.Specs.Units;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>Creates a cluster on machines that <paramref name="setup"/> prepares, or completes one that an earlier run began.</summary>
+internal sealed class ClusterCreation(Call call, MachineSetup setup, string name)
+{
+    private const string KeyOnNode = "/var/lib/pryvd/recovery.key";
+    private const int ShortIdLength = 8;
+
+    private static readonly TimeSpan VotersTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <returns>The id of the cluster, and the local file with its recovery key, or null if the key was taken elsewhere.</returns>
+    public async Task<(string ClusterId, string? KeyFile)> RunAsync()
+    {
+        var contexts = ContextFile.Read(call.Terminal);
+        var folder = contexts.Folder;
+        await setup.SurveyAsync();
+        var first = CheckMembership(contexts);
+        await setup.CheckPortsAsync(new Dictionary<string, HostAndPort>());
+        setup.RequireNoProblems();
+        await setup.InstallAsync($"The machines become the cluster {name}.");
+        try
+        {
+            var id = await InitAsync(first!);
+            var keyFile = await TakeRecoveryKeyAsync(first!, Path.Combine(folder, $"{name}-{id[..ShortIdLength]}.recovery.key"));
+            foreach (var node in setup.Nodes.Where(node => node != first))
+            {
+                await JoinAsync(node, first!, id);
+            }
+
+            await WaitForVotersAsync(first!);
+            SaveContext(first!, id);
+            return (id, keyFile);
+        }
+        catch (CliException failure) when (failure.Hint is null)
+        {
+            throw CliException.Failed(failure.Message, MachineSetup.RunAgain);
+        }
+    }
+
+    /// <summary>Returns the machine that has or will create the cluster, and reports machines of other clusters.</summary>
+    private NewNode? CheckMembership(ContextFile contexts)
+    {
+        var founder = setup.Nodes.FirstOrDefault(node => node.Survey.ClusterName == name);
+        var id = founder?.Survey.ClusterId ?? "";
+        foreach (var node in setup.Nodes.Where(node => node.Survey.ClusterId.Length > 0 && node.Survey.ClusterId != id))
+        {
+            setup.AddProblem(
+                node.Machine.Host,
+                $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there, or use another machine."
+            );
+        }
+
+        if (contexts.Addresses.TryGetValue(name, out var saved))
+        {
+            var knownId = contexts.NodesOf(name).ClusterId;
+            var isListed = setup.Nodes.Any(node => node.Machine.Address == ContextAddress.Parse(saved));
+            if (knownId.Length > 0 ? knownId != id : !isListed)
+            {
+                setup.AddProblem(
+                    name,
+                    $"a context with this name leads to {saved}. Add machines to that cluster with 'pryvd node add', "
+                        + $"choose another name, or run 'pryvd context remove {name}'."
+                );
+            }
+        }
+
+        return founder ?? setup.Nodes.FirstOrDefault();
+    }
+
+    private async Task<string> InitAsync(NewNode first)
+    {
+        if (await ClusterIdAsync(first) is null)
+        {
+            setup.Report(first.Machine.Host, $"creating the cluster {name}");
+
+            // The output contains a join token that this command does not use.
+            await first.Machine.RunAsync("create the cluster", $"pryvd init --cluster {ShellQuote.Quote(name)} >/dev/null");
+        }
+
+        return await ClusterIdAsync(first) ?? throw CliException.Failed($"{first.Machine.Host} is in no cluster after init.");
+    }
+
+    /// <summary>Moves the recovery key to this machine. The node's copy is deleted only after the local one is on disk.</summary>
+    private async Task<string?> TakeRecoveryKeyAsync(NewNode first, string file)
+    {
+        var key = await first.Machine.RunAsync("read the recovery key", $"[ ! -e {KeyOnNode} ] || cat {KeyOnNode}");
+        if (key.Length == 0)
+        {
+            return File.Exists(file) ? file : null;
+        }
+
+        setup.Report(first.Machine.Host, "moving the recovery key to this computer");
+        if (!key.Contains("-----END PRIVATE KEY-----", StringComparison.Ordinal))
+        {
+            throw CliException.Failed($"{first.Machine.Host}: {KeyOnNode} does not contain a complete key.");
+        }
+
+        DurableFile.CreateFolder(Path.GetDirectoryName(file)!);
+        DurableFile.Write(file, Encoding.ASCII.GetBytes(key), PrivateFile.Owner);
+        await first.Machine.RunAsync("delete the recovery key", $"shred -u {KeyOnNode}");
+        return file;
+    }
+
+    private async Task JoinAsync(NewNode node, NewNode first, string id)
+    {
+        // Ask again, because the join of an interrupted command may have finished since the survey.
+        if (await ClusterIdAsync(node) == id)
+        {
+            return;
+        }
+
+        var reply = await JsonAsync(first, "create a join token", "token create --ttl 15m --timeout 1m");
+        await setup.JoinAsync(node, [first.Peer!], $"{reply["token"]}");
+    }
+
+    /// <summary>Waits until the cluster survives the loss of a machine, if it has enough machines for that.</summary>
+    private async Task WaitForVotersAsync(NewNode first)
+    {
+        var wanted = setup.Nodes.Count >= 3 ? 3 : 1;
+        var deadline = Deadline.In(VotersTimeout);
+        setup.Report(name, $"waiting for {wanted} voting {(wanted == 1 ? "node" : "nodes")}");
+        while (true)
+        {
+            var members = (await StatusAsync(first))["members"]?.AsArray() ?? [];
+            if (members.Count(member => $"{member?["role"]}" is "voter" or "witness") >= wanted)
+            {
+                return;
+            }
+
+            if (deadline.IsExpired)
+            {
+                throw CliException.Failed($"Fewer than {wanted} nodes vote; 'pryvd status' on {first.Machine.Host} shows why.");
+            }
+
+            await Task.Delay(PollInterval, call.Stop);
+        }
+    }
+
+    private void SaveContext(NewNode first, string id)
+    {
+        var contexts = ContextFile.Read(call.Terminal);
+        contexts.Addresses.TryAdd(name, first.Machine.Address.ToString());
+        contexts.Nodes[name] = setup.AddLogins(contexts.NodesOf(name) with { ClusterId = id });
+        contexts.Current = name;
+        contexts.Write();
+    }
+
+    private static async Task<string?> ClusterIdAsync(NewNode node) => (await StatusAsync(node))["cluster_id"]?.ToString();
+
+    private static Task<JsonObject> StatusAsync(NewNode node) => JsonAsync(node, "read the status", "status");
+
+    private static async Task<JsonObject> JsonAsync(NewNode node, string what, string arguments)
+    {
+        var output = await node.Machine.RunAsync(what, $"pryvd {arguments} -o json");
+        return Formatting.JsonText.Value(output) as JsonObject
+            ?? throw CliException.Failed($"{node.Machine.Host}: could not {what}: pryvd did not print JSON.");
+    }
+}

@@ -1,0 +1,114 @@
+using System.Security.Cryptography;
+using Pryvd.Specs.Units;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>The software that one machine lacks, and its installation.</summary>
+/// <param name="Packages">Packages from the machine's own repositories.</param>
+/// <param name="Pryvd">Null if pryvd is installed already.</param>
+/// <param name="UsesPodman">Whether podman is the container engine, whose socket must then be enabled.</param>
+internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> Packages, PackageFile? Pryvd, bool UsesPodman)
+{
+    /// <summary>
+    /// Waits for the script of an interrupted command, and defines a function that writes a command's output to a log. A package
+    /// manager that wrote to the ssh connection would be killed halfway when the connection closes.
+    /// </summary>
+    private const string Preamble = """
+        exec 9>/run/pryvd-setup.lock
+        flock 9
+        export DEBIAN_FRONTEND=noninteractive
+        log=/var/log/pryvd-setup.log
+        logged() { "$@" >>$log 2>&1 </dev/null 9>&- || { tail -n 6 $log >&2; echo "The full output is in $log." >&2; exit 1; }; }
+
+        """;
+
+    public IEnumerable<string> Names => Pryvd is null ? Packages : Packages.Prepend(Pryvd.Name);
+
+    public static InstallPlan Create(MachineSurvey machine, IReadOnlyList<PackageFile> files, bool wantsEngine)
+    {
+        var isDebian = machine.PackageManager == "apt-get";
+        var usesPodman = wantsEngine && !machine.Has("docker");
+        (bool IsMissing, string Package)[] needs =
+        [
+            (usesPodman && !machine.Has("podman"), "podman"),
+            (usesPodman && !machine.Has("podman") && isDebian, "iptables"),
+            (usesPodman && !machine.Has("podman") && isDebian, "catatonit"),
+            (!machine.Has("restic"), "restic"),
+            (!machine.Has("nft"), "nftables"),
+            (!machine.Has("ip"), machine.PackageManager == "dnf" ? "iproute" : "iproute2"),
+            (!machine.Has("conntrack"), isDebian ? "conntrack" : "conntrack-tools"),
+            (!machine.Has("wg"), "wireguard-tools"),
+            (!machine.Has("kernel-wireguard") && !machine.Has("wireguard-go"), "wireguard-go"),
+        ];
+        return new InstallPlan(
+            machine.PackageManager!,
+            [.. needs.Where(need => need.IsMissing).Select(need => need.Package)],
+            machine.IsPryvdInstalled ? null : files.First(file => file.Fits(machine)),
+            usesPodman
+        );
+    }
+
+    /// <summary>Installs what is missing and starts the daemon. Every step can be repeated.</summary>
+    /// <param name="user">The account that logs in with ssh. It gets access to the daemon's socket.</param>
+    public async Task RunAsync(RemoteMachine machine, string user, Action<string> report, CancellationToken stop)
+    {
+        if (Names.Any() && PackageManager == "apt-get")
+        {
+            // Both commands may fail harmlessly: another apt may hold the lock, or one repository may be unreachable.
+            report("updating the package lists");
+            const string prepare = "{ dpkg --force-confold --configure -a || true; apt-get update -q || true; } >>$log 2>&1 9>&-";
+            await machine.RunAsync("update the package lists", Preamble + prepare);
+        }
+
+        if (Packages.Count > 0)
+        {
+            report($"installing {string.Join(", ", Packages)}");
+            await machine.RunAsync("install packages", $"{Preamble}logged {InstallCommand} {string.Join(' ', Packages)}");
+        }
+
+        if (Pryvd is not null)
+        {
+            report($"installing {Pryvd.Name}");
+            await InstallPryvdAsync(machine, Pryvd, stop);
+        }
+
+        List<string> steps = ["logged systemctl enable --now pryvd-guard.service pryvd.service"];
+        if (UsesPodman)
+        {
+            steps.Add("logged systemctl enable --now podman.socket");
+        }
+
+        if (machine.UsesSudo)
+        {
+            steps.Add($"logged gpasswd -a {ShellQuote.Quote(user)} pryvd");
+        }
+
+        await machine.RunAsync("start pryvd", Preamble + string.Join('\n', steps));
+    }
+
+    private string InstallCommand =>
+        PackageManager switch
+        {
+            "apt-get" => "apt-get install -y -q -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold",
+            "zypper" => "zypper --non-interactive install --allow-unsigned-rpm",
+            _ => "dnf install -y",
+        };
+
+    private async Task InstallPryvdAsync(RemoteMachine machine, PackageFile package, CancellationToken stop)
+    {
+        await using var content = File.OpenRead(package.Path);
+        var hash = Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop));
+        content.Position = 0;
+        var script = $"""
+            folder=$(mktemp -d /var/tmp/pryvd-setup.XXXXXX)
+            trap 'rm -rf "$folder"' EXIT
+            trap 'exit 1' HUP PIPE TERM
+            chmod 755 "$folder"
+            file=$folder/pryvd.{(package.IsDeb ? "deb" : "rpm")}
+            cat >"$file"
+            echo "{hash}  $file" | sha256sum --check --quiet >&2
+            logged {InstallCommand} "$file"
+            """;
+        await machine.RunAsync("install pryvd", Preamble + script, content);
+    }
+}

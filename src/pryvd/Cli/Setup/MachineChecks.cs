@@ -1,0 +1,80 @@
+using System.Text.RegularExpressions;
+using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>Finds the reasons why machines cannot become nodes. Each problem is one sentence, with what to do about it.</summary>
+internal static partial class MachineChecks
+{
+    private const long MinFreeBytes = 1L << 30;
+
+    private static readonly Version MinKernel = new(5, 3);
+    private static readonly Version MinGlibc = new(2, 28);
+
+    /// <summary>The cluster tolerates wrong clocks, but package repositories and certificate authorities do not.</summary>
+    private static readonly TimeSpan MaxClockOffset = TimeSpan.FromMinutes(5);
+
+    public static IEnumerable<string> Problems(MachineSurvey machine, IReadOnlyList<PackageFile> packages)
+    {
+        if (machine.PackageManager is null || !machine.Has("systemd"))
+        {
+            yield return $"{machine.System} is not supported: pryvd needs systemd, and apt-get, dnf or zypper.";
+        }
+        else if (!machine.IsPryvdInstalled && !packages.Any(package => package.Fits(machine)))
+        {
+            var kind = machine.PackageManager == "apt-get" ? "deb" : "rpm";
+            yield return $"there is no {kind} package of pryvd for {machine.Architecture}. "
+                + $"Build one with 'make {kind}' on that architecture, and pass it with --package.";
+        }
+
+        if (VersionOf(machine.Kernel) < MinKernel)
+        {
+            yield return $"Linux {machine.Kernel} is too old; pryvd needs {MinKernel} or newer.";
+        }
+
+        if (VersionOf(machine.Glibc) < MinGlibc)
+        {
+            yield return $"{machine.System} does not have glibc {MinGlibc} or newer. Use a newer distribution.";
+        }
+
+        if (machine.ClockOffset.Duration() > MaxClockOffset)
+        {
+            var direction = machine.ClockOffset > TimeSpan.Zero ? "ahead of" : "behind";
+            yield return $"its clock is {DurationText.Format(machine.ClockOffset.Duration())} {direction} the clock of this "
+                + "computer. Correct the wrong clock, for example with 'timedatectl set-ntp true'.";
+        }
+
+        if (!Names.IsName(machine.NodeName) || machine.NodeName == "localhost")
+        {
+            yield return $"the host name '{machine.NodeName}' cannot name a node. Set one with 'hostnamectl set-hostname NAME'.";
+        }
+
+        if (machine.FreeBytes < MinFreeBytes && !machine.IsPryvdInstalled)
+        {
+            yield return $"/var/lib has {machine.FreeBytes >> 20} MiB free, and the installation needs {MinFreeBytes >> 20} MiB.";
+        }
+
+        if (machine.IsPeerPortTaken && !machine.Has("pryvd"))
+        {
+            yield return $"another program listens on port {DaemonOptions.DefaultPeerPort}; 'ss -ltnp' shows which.";
+        }
+
+        if (machine.HasIdentity && !machine.IsDaemonRunning)
+        {
+            yield return "it has the data of a node in /var/lib/pryvd, but no daemon answers. See 'systemctl status pryvd'.";
+        }
+
+        if (machine.Addresses.Count == 0)
+        {
+            yield return "it has no IPv4 address. Set up machines that have only IPv6 with 'pryvd init' and 'pryvd join'.";
+        }
+    }
+
+    private static Version VersionOf(string text) =>
+        Version.TryParse(LeadingVersion().Match(text).Value, out var version) ? version : new Version(0, 0);
+
+    [GeneratedRegex(@"\A\d+\.\d+")]
+    private static partial Regex LeadingVersion();
+}

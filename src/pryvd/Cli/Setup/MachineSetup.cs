@@ -1,0 +1,248 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Contexts;
+using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
+using Pryvd.Specs.Units;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>
+/// The steps that turn bare machines into nodes: check, confirm, install and join. Each step starts from what it finds on the
+/// machines, so a command can be run again after any failure.
+/// </summary>
+internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposable
+{
+    public const string RunAgain = "fix the problem and run the same command again; it continues where it stopped";
+
+    private const int MaxPasswordAttempts = 3;
+
+    private readonly IReadOnlyList<ContextAddress> _addresses = options.Addresses(call);
+    private readonly IReadOnlyList<PackageFile> _packages = PackageFile.Find(call.Value(options.Packages) ?? []);
+    private readonly List<RemoteMachine> _machines = [];
+    private readonly List<NewNode> _nodes = [];
+    private readonly List<string> _problems = [];
+    private readonly Lock _printing = new();
+    private string? _sudoPassword;
+
+    /// <summary>The machines that could be surveyed, in the order of the command line.</summary>
+    public IReadOnlyList<NewNode> Nodes => _nodes;
+
+    public void AddProblem(string host, string problem) => _problems.Add($"{host}: {problem}");
+
+    /// <summary>Logs in to each machine and checks it. Logins run one at a time, because each may prompt the user.</summary>
+    public async Task SurveyAsync()
+    {
+        if (call.Value(options.SudoPasswordFile) is { } file)
+        {
+            _sudoPassword = await BoundedText.Secret(file, "password", call.Terminal, call.Stop);
+        }
+
+        foreach (var address in _addresses)
+        {
+            var machine = new RemoteMachine(address, call.Terminal, call.Stop);
+            _machines.Add(machine);
+            try
+            {
+                var node = await SurveyAsync(machine);
+                _nodes.Add(node);
+                Report(machine.Host, $"found {node.Survey.System} on {node.Survey.Architecture}, named {node.Name}");
+                _problems.AddRange(MachineChecks.Problems(node.Survey, _packages).Select(text => $"{machine.Host}: {text}"));
+            }
+            catch (CliException failure)
+            {
+                _problems.Add(failure.Message);
+            }
+        }
+
+        foreach (var same in _nodes.GroupBy(node => node.Name).Where(same => same.Count() > 1))
+        {
+            AddProblem(
+                string.Join(", ", same.Select(node => node.Machine.Host)),
+                $"these machines are all named {same.Key}. Give each its own name with 'hostnamectl set-hostname NAME'."
+            );
+        }
+    }
+
+    /// <summary>Checks that the machines reach each other and the cluster, and chooses the address of each machine.</summary>
+    /// <param name="members">The addresses of the cluster's running members, by name.</param>
+    /// <param name="member">A member from which to test the opposite direction, or null.</param>
+    public async Task CheckPortsAsync(IReadOnlyDictionary<string, HostAndPort> members, RemoteMachine? member = null)
+    {
+        // An address that several machines have, such as that of a virtual machine behind NAT, identifies none of them.
+        var owners = _nodes.SelectMany(node => node.Survey.Addresses).CountBy(address => address).ToDictionary();
+        var candidates = _nodes.ToDictionary(
+            node => node,
+            node =>
+                node.Survey.Addresses.Where(address => owners[address] == 1)
+                    .Select(address => new HostAndPort(address, DaemonOptions.DefaultPeerPort))
+                    .ToList()
+        );
+        var sources = _nodes.Select(node => node.Machine).Append(member).OfType<RemoteMachine>().ToList();
+        List<HostAndPort> targets = [.. candidates.Values.SelectMany(addresses => addresses), .. members.Values];
+        IReadOnlySet<HostAndPort>[] results = [];
+        await PeerPortCheck.WhileListeningAsync(
+            _nodes.Select(node => node.Machine),
+            async () => results = await Task.WhenAll(sources.Select(source => PeerPortCheck.ReachableAsync(source, targets)))
+        );
+        var reached = sources.Zip(results).ToDictionary();
+        foreach (var node in _nodes)
+        {
+            List<string> BlockedFrom(HostAndPort? address) =>
+                [
+                    .. sources
+                        .Where(source => source != node.Machine && (address is null || !reached[source].Contains(address)))
+                        .Select(source => source.Host),
+                ];
+
+            node.Peer = candidates[node].MinBy(address => BlockedFrom(address).Count);
+            if (BlockedFrom(node.Peer) is { Count: > 0 } blocked)
+            {
+                AddPortProblem(node.Machine.Host, node.Peer, blocked);
+            }
+        }
+
+        foreach (var (name, address) in members)
+        {
+            var blocked = _nodes.Where(node => !reached[node.Machine].Contains(address)).Select(node => node.Machine.Host).ToList();
+            if (blocked.Count > 0)
+            {
+                AddPortProblem(name, address, blocked);
+            }
+        }
+    }
+
+    /// <exception cref="CliException">A check has found a problem. The message lists all problems.</exception>
+    public void RequireNoProblems()
+    {
+        if (_problems.Count > 0)
+        {
+            throw CliException.Failed(string.Join('\n', _problems), "nothing was changed; fix this and run the command again");
+        }
+    }
+
+    /// <summary>Shows what will be installed, asks for confirmation, and installs it on all machines in parallel.</summary>
+    /// <param name="outcome">The last sentence of the question.</param>
+    public async Task InstallAsync(string outcome)
+    {
+        var plans = _nodes.ToDictionary(node => node, node => InstallPlan.Create(node.Survey, _packages, !call.Value(options.NoEngine)));
+        var installs = _nodes
+            .Where(node => plans[node].Names.Any())
+            .GroupBy(node => string.Join(", ", plans[node].Names), node => node.Machine.Host)
+            .Select(same => $"To install on {Lines.Names([.. same])}: {same.Key}.");
+        var accounts = _nodes
+            .Where(node => node.Machine.UsesSudo)
+            .GroupBy(node => node.User, node => node.Machine.Host)
+            .Select(same => $"On {Lines.Names([.. same])}, {same.Key} joins the group pryvd, which has full control of the cluster.");
+        await Question.Confirm(call, call.Value(options.Yes), string.Join('\n', [.. installs, .. accounts, outcome]));
+
+        var errors = await Task.WhenAll(_nodes.Select(node => TryInstallAsync(node, plans[node])));
+        if (errors.Any(error => error is not null))
+        {
+            throw CliException.Failed(string.Join('\n', errors.OfType<string>()), RunAgain);
+        }
+    }
+
+    public async Task JoinAsync(NewNode node, IEnumerable<HostAndPort> peers, string token)
+    {
+        Report(node.Machine.Host, "joining the cluster");
+        var addresses = string.Join(' ', peers.Select(peer => ShellQuote.Quote(peer.ToString())));
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes(token));
+        await node.Machine.RunAsync("join the cluster", $"pryvd join {addresses} --token-file - --timeout 2m", input);
+    }
+
+    /// <summary>Prints a line of progress. With JSON output, progress goes to standard error.</summary>
+    public void Report(string host, string text)
+    {
+        lock (_printing)
+        {
+            (call.Output.IsJson ? call.Terminal.Error : call.Terminal.Out).WriteLine(Visible.Sanitize($"{host}: {text}"));
+        }
+    }
+
+    /// <summary>Returns the known nodes of a context with the ssh addresses of these machines added.</summary>
+    public KnownNodes AddLogins(KnownNodes known) =>
+        known with
+        {
+            Logins = known.Logins.SetItems(_nodes.Select(node => KeyValuePair.Create(node.Name, $"{node.Machine.Address}"))),
+        };
+
+    public JsonArray NodesJson() =>
+        JsonText.Array(_nodes, node => new JsonObject { ["name"] = node.Name, ["ssh"] = node.Machine.Address.ToString() });
+
+    public void Dispose() => _machines.ForEach(machine => machine.Dispose());
+
+    private void AddPortProblem(string host, HostAndPort? address, List<string> blocked) =>
+        AddProblem(
+            host,
+            address is null
+                ? $"it has no address of its own at which {Lines.Names(blocked)} could reach it."
+                : $"{address} cannot be reached from {Lines.Names(blocked)}. Open TCP port {address.Port} between the machines, "
+                    + "in their firewalls and at the provider."
+        );
+
+    private async Task<NewNode> SurveyAsync(RemoteMachine machine)
+    {
+        // The third word of SSH_CONNECTION is the address at which ssh reached the machine. sudo removes the variable.
+        const string script = "id -u; id -un; echo \"${SSH_CONNECTION:-}\" | cut -d' ' -f3";
+        var login = (await machine.RunAsync("log in with ssh", script)).Split('\n');
+        if (login is not [var id, var user, var address, ..])
+        {
+            throw CliException.Failed($"{machine.Host}: ssh connects, but the account cannot run commands.");
+        }
+
+        if (id != "0")
+        {
+            await BecomeRootAsync(machine, user);
+        }
+
+        var output = await machine.RunAsync("inspect the machine", MachineSurvey.Script);
+        return new NewNode(machine, user, new MachineSurvey($"{output}\nlogin_address={address}", call.Terminal.Clock.GetUtcNow()));
+    }
+
+    private async Task BecomeRootAsync(RemoteMachine machine, string user)
+    {
+        if ((await machine.TryRunAsync("command -v sudo")).ExitCode != 0)
+        {
+            throw CliException.Failed($"{machine.Host}: {user} is not root, and sudo is not installed. Log in as root.");
+        }
+
+        machine.UsesSudo = true;
+        var result = await machine.TryRunAsync("true");
+        if (result.ExitCode != 0 && _sudoPassword is not null)
+        {
+            machine.SudoPassword = _sudoPassword;
+            result = await machine.TryRunAsync("true");
+        }
+
+        for (var attempt = 0; result.ExitCode != 0 && call.Terminal.CanPrompt && attempt < MaxPasswordAttempts; attempt++)
+        {
+            _sudoPassword = SudoPassword.Ask(call.Terminal, $"{user}@{machine.Host}");
+            machine.SudoPassword = _sudoPassword;
+            result = await machine.TryRunAsync("true");
+        }
+
+        if (result.ExitCode != 0)
+        {
+            var advice = _sudoPassword is null ? "\n  Run the command in a terminal, or pass --sudo-password-file." : "";
+            throw CliException.Failed($"{machine.Host}: {user} cannot use sudo: {result.Error}{advice}");
+        }
+    }
+
+    /// <summary>Returns the error instead of throwing it, so that the other machines finish and all errors are reported.</summary>
+    private async Task<string?> TryInstallAsync(NewNode node, InstallPlan plan)
+    {
+        try
+        {
+            await plan.RunAsync(node.Machine, node.User, step => Report(node.Machine.Host, step), call.Stop);
+            Report(node.Machine.Host, "pryvd is running");
+            return null;
+        }
+        catch (CliException failure)
+        {
+            return failure.Message;
+        }
+    }
+}

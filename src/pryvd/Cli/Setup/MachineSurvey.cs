@@ -1,0 +1,103 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>The state of a machine before pryvd is set up on it.</summary>
+internal sealed class MachineSurvey
+{
+    /// <summary>Prints one KEY=VALUE line for each fact, and changes nothing.</summary>
+    public const string Script = """
+        has() { command -v "$1" >/dev/null; }
+        echo "time=$(date +%s)"
+        echo "system=$(. /etc/os-release && echo "${PRETTY_NAME:-Linux}")"
+        echo "architecture=$(uname -m)"
+        echo "kernel=$(uname -r)"
+        echo "glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null | cut -d' ' -f2)"
+        echo "host_name=$(uname -n)"
+        echo "free_kib=$(df -Pk /var/lib | { read -r _; read -r _ _ _ free _; echo "$free"; })"
+        [ ! -d /run/systemd/system ] || echo program=systemd
+        for program in apt-get dnf zypper pryvd docker podman restic nft wg wireguard-go ip conntrack; do
+          ! has $program || echo "program=$program"
+        done
+        if [ -d /sys/module/wireguard ] || modprobe -n wireguard 2>/dev/null; then echo program=kernel-wireguard; fi
+        ip -4 -o address show scope global 2>/dev/null | while read -r _ link _ address _; do
+          case $link in docker* | podman* | br-* | cni* | virbr* | pryvd*) ;; *) echo "address=${address%/*}" ;; esac
+        done
+        if cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -qE ':1CF3 [0-9A-F]+:0000 0A'; then echo peer_port=taken; fi
+        if has dpkg-query; then
+          case $(dpkg-query -Wf '${Status}' pryvd 2>/dev/null) in *half* | *unpacked) echo package=incomplete ;; esac
+        fi
+        [ ! -e /var/lib/pryvd/identity/cluster.json ] || echo identity=present
+        ! has pryvd || echo "status=$(pryvd status -o json 2>/dev/null | tr -d '\n')"
+        """;
+
+    private readonly ILookup<string, string> _facts;
+    private readonly JsonNode? _status;
+
+    /// <param name="output">The output of <see cref="Script"/>, and a line with the key login_address.</param>
+    /// <param name="now">The time on the local machine when the script ran.</param>
+    public MachineSurvey(string output, DateTimeOffset now)
+    {
+        _facts = output
+            .Split('\n')
+            .Select(line => line.Split('=', 2))
+            .Where(pair => pair.Length == 2)
+            .ToLookup(pair => pair[0], pair => pair[1].Trim());
+        _status = Formatting.JsonText.Value(Fact("status")) as JsonObject;
+        ClockOffset = TimeSpan.FromSeconds(Number("time") - now.ToUnixTimeSeconds());
+    }
+
+    public string System => Fact("system");
+
+    /// <summary>As printed by uname, such as x86_64.</summary>
+    public string Architecture => Fact("architecture");
+
+    public string Kernel => Fact("kernel");
+
+    /// <summary>Empty if the machine has another C library.</summary>
+    public string Glibc => Fact("glibc");
+
+    /// <summary>Positive if the machine's clock is ahead.</summary>
+    public TimeSpan ClockOffset { get; }
+
+    public long FreeBytes => Number("free_kib") * 1024;
+
+    /// <summary>The name that the machine has, or will have, as a node.</summary>
+    public string NodeName => Status("node") is { Length: > 0 } name ? name : Fact("host_name").ToLowerInvariant().Split('.')[0];
+
+    /// <summary>The IPv4 addresses at which other machines may reach this one, beginning with the one that ssh used.</summary>
+    public IReadOnlyList<string> Addresses =>
+        [
+            .. _facts["login_address"]
+                .Where(address => !address.StartsWith("127.", StringComparison.Ordinal))
+                .Concat(_facts["address"])
+                .Where(address => Uri.CheckHostName(address) == UriHostNameType.IPv4)
+                .Distinct(),
+        ];
+
+    /// <summary>Null if the machine has no supported package manager.</summary>
+    public string? PackageManager => Array.Find(["apt-get", "dnf", "zypper"], Has);
+
+    public bool IsPeerPortTaken => Fact("peer_port") == "taken";
+
+    public bool IsPryvdInstalled => Has("pryvd") && Fact("package") != "incomplete";
+
+    public bool IsDaemonRunning => _status is not null;
+
+    /// <summary>Whether the machine has the identity of a node, even if its daemon is not running.</summary>
+    public bool HasIdentity => Fact("identity") == "present";
+
+    /// <summary>Empty if the machine is in no cluster, or its daemon is not running.</summary>
+    public string ClusterId => Status("cluster_id");
+
+    public string ClusterName => Status("cluster");
+
+    public bool Has(string program) => _facts["program"].Contains(program);
+
+    private string Fact(string key) => _facts[key].FirstOrDefault() ?? "";
+
+    private string Status(string key) => _status?[key]?.ToString() ?? "";
+
+    private long Number(string key) => long.TryParse(Fact(key), CultureInfo.InvariantCulture, out var number) ? number : 0;
+}

@@ -1,0 +1,75 @@
+using System.Text.RegularExpressions;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>A deb or rpm of pryvd on the local machine.</summary>
+internal sealed partial record PackageFile(string Path)
+{
+    private const string BuildFolder = "out";
+
+    public string Name => System.IO.Path.GetFileName(Path);
+
+    public bool IsDeb => Name.EndsWith(".deb", StringComparison.Ordinal);
+
+    /// <summary>The architecture in the file name, in the spelling of uname. Null if the name has none.</summary>
+    private string? Architecture =>
+        ArchitectureInName().Match(Name).Groups[1].Value switch
+        {
+            "amd64" or "x86_64" => "x86_64",
+            "arm64" or "aarch64" => "aarch64",
+            _ => null,
+        };
+
+    /// <summary>
+    /// Returns the named packages. If none are named, returns those that make has built, newest first: in the current folder, in
+    /// its subfolder out, or in the out folder of the source tree that contains this program.
+    /// </summary>
+    /// <exception cref="CliException">A named file does not exist or is not a package.</exception>
+    public static IReadOnlyList<PackageFile> Find(IReadOnlyList<string> named)
+    {
+        foreach (var path in named)
+        {
+            if (!IsPackageName(path) || !File.Exists(path))
+            {
+                throw CliException.Usage($"{path} is not an existing .deb or .rpm file.", "'make deb rpm' builds the packages");
+            }
+        }
+
+        if (named.Count > 0)
+        {
+            return [.. named.Select(path => new PackageFile(path))];
+        }
+
+        string?[] folders = [".", BuildFolder, OwnBuildFolder()];
+        return
+        [
+            .. folders
+                .Where(Directory.Exists)
+                .SelectMany(folder => Directory.EnumerateFiles(folder!, "pryvd*"))
+                .Where(IsPackageName)
+                .OrderByDescending(File.GetLastWriteTimeUtc)
+                .Select(path => new PackageFile(path)),
+        ];
+    }
+
+    public bool Fits(MachineSurvey machine) =>
+        IsDeb == (machine.PackageManager == "apt-get") && (Architecture ?? machine.Architecture) == machine.Architecture;
+
+    private static bool IsPackageName(string path) => System.IO.Path.GetExtension(path) is ".deb" or ".rpm";
+
+    private static string? OwnBuildFolder()
+    {
+        for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
+        {
+            if (File.Exists(System.IO.Path.Combine(folder.FullName, "Pryvd.sln")))
+            {
+                return System.IO.Path.Combine(folder.FullName, BuildFolder);
+            }
+        }
+
+        return null;
+    }
+
+    [GeneratedRegex(@"[_.](amd64|x86_64|arm64|aarch64)\.(deb|rpm)\z")]
+    private static partial Regex ArchitectureInName();
+}

@@ -1,0 +1,39 @@
+using Pryvd.Hosting;
+using Pryvd.Specs.Units;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>Tests whether machines can reach each other on the peer port, before anything is installed on them.</summary>
+internal static class PeerPortCheck
+{
+    /// <summary>
+    /// Accepts connections until its input ends. Without a listener, a closed port could not be told from a firewall that rejects
+    /// connections. If the daemon already listens, the listener exits and the daemon accepts the connections.
+    /// </summary>
+    private static readonly string Listener = $"""
+        systemd-socket-activate --accept --listen=0.0.0.0:{DaemonOptions.DefaultPeerPort} /bin/true >/dev/null 2>&1 &
+        for _ in $(seq 50); do
+          if cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -qE ':{DaemonOptions.DefaultPeerPort:X4} [0-9A-F]+:0000 0A'; then break; fi
+          sleep 0.1
+        done
+        echo ready
+        cat >/dev/null
+        kill $! 2>/dev/null || true
+        wait
+        """;
+
+    /// <summary>Runs <paramref name="action"/> while all the machines accept connections on the peer port.</summary>
+    public static Task WhileListeningAsync(IEnumerable<RemoteMachine> machines, Func<Task> action) =>
+        machines.Aggregate(action, (inner, machine) => () => machine.WhileRunningAsync(Listener, inner))();
+
+    /// <summary>Returns those of the targets that accept a connection from the machine.</summary>
+    public static async Task<IReadOnlySet<HostAndPort>> ReachableAsync(RemoteMachine from, IReadOnlyList<HostAndPort> targets)
+    {
+        var probes = targets.Select(
+            (target, number) =>
+                $"(timeout 4 bash -c ': <\"/dev/tcp/$0/$1\"' {ShellQuote.Quote(target.Host)} {target.Port} && echo {number}) &\n"
+        );
+        var numbers = (await from.RunAsync("test the ports of the other machines", string.Concat(probes) + "wait")).Split('\n');
+        return targets.Where((_, number) => numbers.Contains($"{number}")).ToHashSet();
+    }
+}

@@ -1,0 +1,134 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class HttpsEnable
+{
+    private const int MaxCaBytes = 32 << 10;
+
+    public static Verb Create(GlobalOptions globals)
+    {
+        var email = new Argument<string>("EMAIL") { Description = "Contact address for the certificate authority" };
+        var server = new Option<string>("--server")
+        {
+            Description = "The ACME directory of another certificate authority than Let's Encrypt",
+            HelpName = "URL",
+        };
+        var serverCa = new Option<string>("--server-ca")
+        {
+            Description = "The CA certificate with which to verify a private --server",
+            HelpName = "FILE",
+        };
+        var replace = new Option<bool>("--replace")
+        {
+            Description = "Replace components named proxy and certificates that differ from the built-in ones",
+        };
+        var yes = Flags.Yes();
+        return new Verb(
+            "enable",
+            "Serve the host names of all routes over HTTPS on every node, with certificates that renew automatically",
+            "pryvd https enable ops@example.com",
+            "pryvd https enable ops@example.com --server https://ca.example/acme/directory --server-ca ca.pem"
+        )
+        {
+            email,
+            server,
+            serverCa,
+            replace,
+            yes,
+        }.WithAction(globals, async call =>
+        {
+            var settings = await SettingsAsync(call, call.Value(email), call.Value(server), call.Value(serverCa));
+            var file = new ComponentFile { Name = FrontDoorFile.Name, Yaml = FrontDoorFile.Read() };
+            var request = new PlanComponentsRequest { Files = { file } };
+            var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
+            if (!call.Value(replace))
+            {
+                await RequireUnmodifiedAsync(call, plan);
+            }
+
+            await Question.Confirm(
+                call,
+                call.Value(yes),
+                "Every node will run nginx on the ports 80 and 443. nginx, lego and curl are installed where they are missing.\n"
+                    + $"You accept the terms of service of {call.Value(server) ?? "the certificate authority, by default Let's Encrypt"}."
+            );
+            await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings } });
+            await ApplyAsync(call, file, plan);
+        });
+    }
+
+    private static async Task<List<VarAssignment>> SettingsAsync(Call call, string email, string? server, string? caFile)
+    {
+        if (email.Split('@') is not [{ Length: > 0 }, { Length: > 0 }] || email.Any(c => char.IsWhiteSpace(c) || c == '/'))
+        {
+            throw CliException.Usage($"'{Visible.Sanitize(email)}' is not a valid email address.");
+        }
+
+        List<VarAssignment> settings = [Assignment("https.email", email)];
+        if (server is not null)
+        {
+            if (!Uri.TryCreate(server, UriKind.Absolute, out var url) || url.Scheme != Uri.UriSchemeHttps)
+            {
+                throw CliException.Usage($"'{Visible.Sanitize(server)}' is not a valid URL that begins with https://.");
+            }
+
+            settings.Add(Assignment("https.server", server));
+        }
+
+        if (caFile is not null)
+        {
+            var pem = await BoundedText.FromFile(caFile, MaxCaBytes, call.Stop);
+            if (!pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal) || pem.Contains("PRIVATE KEY", StringComparison.Ordinal))
+            {
+                throw CliException.Usage($"{caFile} must contain a certificate in PEM format, and no key.");
+            }
+
+            settings.Add(Assignment("https.server_ca", pem));
+        }
+
+        return settings;
+    }
+
+    private static async Task RequireUnmodifiedAsync(Call call, PlanComponentsReply plan)
+    {
+        var changed = plan.Components.Where(diff => diff.Change == "changed").Select(diff => diff.Name).ToList();
+        if (changed.Count == 0)
+        {
+            return;
+        }
+
+        var recorded = await FrontDoorState.VariableAsync(call, FrontDoorFile.FingerprintKey);
+        if (plan.Components.Any(diff => diff.Change == "new") || recorded != await FrontDoorState.FingerprintAsync(call))
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"The cluster has its own version of {Lines.Names(changed)}, which differs from the built-in one.",
+                $"'pryvd component export {string.Join(' ', changed)}' saves that version, and --replace replaces it"
+            );
+        }
+    }
+
+    private static async Task ApplyAsync(Call call, ComponentFile file, PlanComponentsReply plan)
+    {
+        var request = new ApplyComponentsRequest { Files = { file }, SeenVersions = { plan.Versions } };
+        var reply = await call.Write(request, options => call.Daemon.Components.ApplyComponentsAsync(request, options));
+        var record = Assignment(FrontDoorFile.FingerprintKey, await FrontDoorState.FingerprintAsync(call));
+        await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { record } });
+        await new HealthyWait(call).Run(new Dictionary<string, long> { [FrontDoorFile.Proxy] = reply.Versions[0] });
+        call.Output.Print(
+            ApplyFlow.ToJson(reply, isHealthy: true),
+            "HTTPS is enabled. The host name of a route gets its certificate as soon as its DNS record points to a node.",
+            "'pryvd https status' shows each name."
+        );
+    }
+
+    private static VarAssignment Assignment(string key, string value) =>
+        new() { Key = key, Json = JsonValue.Create(value).ToJsonString() };
+}

@@ -1,0 +1,124 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class HttpsStatus
+{
+    /// <summary>The state of a name that has not been checked yet.</summary>
+    private const string Pending = "pending";
+
+    private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(3);
+
+    public static Verb Create(GlobalOptions globals) =>
+        new Verb("status", "Show each host name with its DNS addresses, certificate and expiry", "pryvd https status").WithAction(
+            globals,
+            async call =>
+            {
+                var proxies = await ProxiesAsync(call);
+                var names = await NamesAsync(call);
+                var addresses = await Task.WhenAll(names.Select(name => ResolveAsync(name.Host, call.Stop)));
+                var table = new TextTable("NAME", "DNS", "CERTIFICATE", "EXPIRES", "NOTE");
+                foreach (var (name, found) in names.Zip(addresses))
+                {
+                    var dns = found.Length == 0 ? "none" : string.Join(", ", found);
+                    table.Row(name.Host, dns, Certificate(call, name), call.Output.Time(name.ExpiresMs), Note(name));
+                }
+
+                var healthy = proxies.Count(proxy => proxy.State == "healthy");
+                var json = new JsonObject
+                {
+                    ["names"] = JsonText.Array(names.Zip(addresses), item => ToJson(call, item.First, item.Second)),
+                    ["proxies"] = proxies.Count,
+                    ["healthy_proxies"] = healthy,
+                };
+                call.Output.Print(json, table, "there are no host names; components declare them under 'routes'.");
+                if (healthy < proxies.Count)
+                {
+                    Report.Note(call.Terminal, $"{healthy} of {proxies.Count} proxies are healthy; see 'pryvd component show proxy'.");
+                }
+            }
+        );
+
+    private static async Task<IReadOnlyList<Instance>> ProxiesAsync(Call call)
+    {
+        try
+        {
+            return (await ComponentChange.Get(call, FrontDoorFile.Proxy)).Instances;
+        }
+        catch (RpcException missing) when (missing.StatusCode == StatusCode.NotFound)
+        {
+            throw new CliException(ExitCode.NotFound, "HTTPS is not enabled.", "enable it with 'pryvd https enable EMAIL'");
+        }
+    }
+
+    /// <summary>Returns the names of the last check, and the names of routes that were added since.</summary>
+    private static async Task<List<CertificateStatus>> NamesAsync(Call call)
+    {
+        var routes = await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options));
+        var text = await FrontDoorState.VariableAsync(call, CertificateStatus.Key);
+        return
+        [
+            .. CertificateStatus
+                .Parse(text ?? "")
+                .Concat(routes.Routes.Select(route => new CertificateStatus(HostPattern.ToWildcard(route.Host), Pending, 0, "")))
+                .DistinctBy(name => name.Host)
+                .OrderBy(name => name.Host, StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>Resolves a name as this machine does. Returns no addresses if that fails.</summary>
+    private static async Task<string[]> ResolveAsync(string host, CancellationToken stop)
+    {
+        try
+        {
+            var addresses = await Dns.GetHostAddressesAsync(HostPattern.Example(host), stop).WaitAsync(DnsTimeout, stop);
+            return [.. addresses.Select(address => address.ToString()).Distinct().Order(StringComparer.Ordinal)];
+        }
+        catch (Exception failure) when (failure is SocketException or TimeoutException or ArgumentException)
+        {
+            return [];
+        }
+    }
+
+    private static string Certificate(Call call, CertificateStatus name)
+    {
+        if (name.ExpiresMs == 0)
+        {
+            return "none";
+        }
+
+        return name.ExpiresMs > call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() ? "valid" : "expired";
+    }
+
+    private static string Note(CertificateStatus name) =>
+        name.State switch
+        {
+            CertificateStatus.Ok => "",
+            Pending => "not checked yet; see 'pryvd logs certificates'",
+            CertificateStatus.NotRouted => "does not lead to the proxies; point its DNS record to a node, and open port 80",
+            CertificateStatus.Wildcard => "a wildcard needs a DNS challenge and an entry in https.hosts; see https.md",
+            CertificateStatus.Refused => $"refused by the certificate authority: {name.Detail}",
+            _ => $"the request failed: {name.Detail}",
+        };
+
+    private static JsonObject ToJson(Call call, CertificateStatus name, string[] addresses) =>
+        new()
+        {
+            ["name"] = name.Host,
+            ["addresses"] = JsonText.Array(addresses, address => JsonValue.Create(address)),
+            ["certificate"] = Certificate(call, name),
+            ["expires"] = Times.Rfc3339(name.ExpiresMs),
+            ["state"] = name.State,
+            ["detail"] = JsonText.OrNull(name.Detail),
+        };
+}

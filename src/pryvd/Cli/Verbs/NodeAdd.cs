@@ -1,0 +1,118 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Contexts;
+using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Setup;
+using Pryvd.Hosting;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class NodeAdd
+{
+    private static readonly TimeSpan TokenLifetime = TimeSpan.FromMinutes(15);
+
+    public static Verb Create(GlobalOptions globals)
+    {
+        var options = new SetupOptions();
+        var role = Flags.OneOf("--role", "Role of the new nodes [default: auto]", "auto", "voter", "observer", "witness");
+        return new Verb(
+            "add",
+            "Check machines over ssh, install pryvd on them and join them to the cluster; can be run again after a failure",
+            "pryvd node add root@n4",
+            "pryvd node add admin@n4 admin@n5 --package pryvd.deb --yes"
+        )
+        {
+            options.Machines,
+            role,
+            options.Packages,
+            options.NoEngine,
+            options.SudoPasswordFile,
+            options.Yes,
+        }.WithAction(globals, async call =>
+        {
+            using var setup = new MachineSetup(call, options);
+            var nodes = await call.Read(read => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), read));
+            var status = await call.Once(read => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), read));
+            var members = status
+                .Members.Where(member => member.State == "ready" || member.Leader)
+                .DistinctBy(member => member.Name)
+                .ToDictionary(member => member.Name, member => HostAndPort.Parse(member.Address, DaemonOptions.DefaultPeerPort)!);
+            await setup.SurveyAsync();
+            CheckMembership(setup, status, nodes.Nodes);
+            using (var member = call.Daemon.Address is { } address ? new RemoteMachine(address, call.Terminal, call.Stop) : null)
+            {
+                await setup.CheckPortsAsync(members, member);
+            }
+
+            setup.RequireNoProblems();
+            await setup.InstallAsync($"The machines join the cluster {status.Cluster}.");
+            foreach (var node in setup.Nodes.Where(node => node.Survey.ClusterId != status.ClusterId))
+            {
+                await JoinAsync(call, setup, node, members.Values, call.Value(role) ?? "auto");
+            }
+
+            RememberLogins(call, setup, status.ClusterId);
+            var names = Lines.Names([.. setup.Nodes.Select(node => node.Name)]);
+            call.Output.Print(
+                new JsonObject { ["cluster"] = status.Cluster, ["nodes"] = setup.NodesJson() },
+                $"{names} {(setup.Nodes.Count == 1 ? "is" : "are")} in the cluster {status.Cluster}."
+            );
+        });
+    }
+
+    private static void CheckMembership(MachineSetup setup, StatusReply status, IEnumerable<Node> nodes)
+    {
+        // A machine may take the name of a dead node, which is how that node is replaced.
+        var taken = nodes.Where(node => node.State is not ("dead" or "decommissioned" or "commissioning")).Select(node => node.Name).ToHashSet();
+        foreach (var node in setup.Nodes)
+        {
+            if (node.Survey.ClusterId.Length == 0 && taken.Contains(node.Name))
+            {
+                setup.AddProblem(
+                    node.Machine.Host,
+                    $"the cluster has a node named {node.Name}. Rename the machine with 'hostnamectl set-hostname NAME'."
+                );
+            }
+            else if (node.Survey.ClusterId.Length > 0 && node.Survey.ClusterId != status.ClusterId)
+            {
+                setup.AddProblem(
+                    node.Machine.Host,
+                    $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there first."
+                );
+            }
+            else if (node.Survey.ClusterId.Length > 0 && !nodes.Any(known => known.Name == node.Name && known.State != "decommissioned"))
+            {
+                setup.AddProblem(node.Machine.Host, "it was removed from this cluster. Run 'pryvd leave --force' there first.");
+            }
+        }
+    }
+
+    private static async Task JoinAsync(Call call, MachineSetup setup, NewNode node, IEnumerable<HostAndPort> peers, string role)
+    {
+        var request = new CreateTokenRequest { TtlSeconds = (long)TokenLifetime.TotalSeconds, Role = role };
+        var token = await call.Write(request, options => call.Daemon.Tokens.CreateTokenAsync(request, options));
+        try
+        {
+            await setup.JoinAsync(node, peers, token.Token);
+        }
+        catch (CliException failure)
+        {
+            throw CliException.Failed(failure.Message, MachineSetup.RunAgain);
+        }
+    }
+
+    private static void RememberLogins(Call call, MachineSetup setup, string clusterId)
+    {
+        if (call.Daemon.Address is null)
+        {
+            return;
+        }
+
+        var contexts = ContextFile.Read(call.Terminal);
+        var name = call.ContextName ?? contexts.Current;
+        contexts.Nodes[name] = setup.AddLogins(contexts.NodesOf(name) with { ClusterId = clusterId });
+        contexts.Write();
+    }
+}

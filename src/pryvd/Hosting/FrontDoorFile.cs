@@ -1,0 +1,30 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Pryvd.Hosting;
+
+/// <summary>The component file for HTTPS that is built into the program: examples/https/https.yaml.</summary>
+internal static class FrontDoorFile
+{
+    public const string Name = "https.yaml";
+    public const string Proxy = "proxy";
+    public const string Certificates = "certificates";
+
+    /// <summary>
+    /// The variable that 'https enable' sets. It holds the <see cref="Fingerprint"/> of the components as pryvd last applied them,
+    /// so a different fingerprint means that an operator has changed them.
+    /// </summary>
+    public const string FingerprintKey = "https.builtin";
+
+    public static readonly IReadOnlyList<string> Components = [Proxy, Certificates];
+
+    public static string Read()
+    {
+        using var reader = new StreamReader(typeof(FrontDoorFile).Assembly.GetManifestResourceStream(Name)!);
+        return reader.ReadToEnd().ReplaceLineEndings("\n");
+    }
+
+    /// <param name="specs">The JSON of the specs, in the order of <see cref="Components"/>.</param>
+    public static string Fingerprint(IEnumerable<string> specs) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', specs))));
+}

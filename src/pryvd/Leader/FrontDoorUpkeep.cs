@@ -1,0 +1,163 @@
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+using Pryvd.Specs;
+using Component = Pryvd.Model.Components.Component;
+
+namespace Pryvd.Leader;
+
+/// <summary>
+/// Maintains the components that 'https enable' has applied. It upgrades them with the program, unless an operator has changed
+/// them, and starts the certificate check when the host names change.
+/// </summary>
+internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>The first delay before a name that does not lead to the proxies is checked again. It doubles each time.</summary>
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(20);
+
+    /// <summary>Beyond this delay, the component's own schedule checks the names.</summary>
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromHours(1);
+
+    private static readonly string[] InputKeys = ["https.email", "https.hosts", "https.server", "https.server_ca", "https.pem"];
+
+    private static readonly Lazy<IReadOnlyList<string>> BuiltInSpecs = new(() =>
+    {
+        var file = new SpecFile(FrontDoorFile.Name, FrontDoorFile.Read(), new Dictionary<string, ArtifactInfo>());
+        return [.. SpecFiles.Read([file]).Specs.Select(SpecJson.Write)];
+    });
+
+    private long? _lastRound;
+    private string? _checkedInputs;
+    private long _lastCheck;
+    private TimeSpan _retryDelay = FirstRetryDelay;
+
+    public async Task RunAsync(ClusterState state)
+    {
+        if (Find(state, FrontDoorFile.FingerprintKey) is not { } recorded)
+        {
+            return;
+        }
+
+        if (_lastRound is { } last && clock.GetElapsedTime(last) < Interval)
+        {
+            return;
+        }
+
+        _lastRound = clock.GetTimestamp();
+        var components = FrontDoorFile
+            .Components.Select(name => state.Running.Components.GetValueOrDefault(name))
+            .OfType<Component>()
+            .Where(component => !component.Deleting)
+            .ToList();
+        if (components.Count == FrontDoorFile.Components.Count)
+        {
+            await CheckCertificatesAsync(state);
+            await UpgradeAsync(state, components, TextOf(recorded));
+        }
+    }
+
+    private async Task UpgradeAsync(ClusterState state, List<Component> components, string recorded)
+    {
+        // In a cluster of mixed versions, each new leader would apply its own file.
+        var builtIn = FrontDoorFile.Fingerprint(BuiltInSpecs.Value);
+        if (recorded == builtIn || state.Nodes.Active.Any(node => node.Version != LocalNodeInfo.Version))
+        {
+            return;
+        }
+
+        var current = FrontDoorFile.Fingerprint(components.Select(component => component.SpecJson));
+        if (current != recorded && current != builtIn)
+        {
+            return;
+        }
+
+        var cause = $"the HTTPS components of pryvd {LocalNodeInfo.Version}";
+        if (current == recorded)
+        {
+            var writes = components.Zip(
+                BuiltInSpecs.Value,
+                (component, spec) =>
+                    new ComponentWrite
+                    {
+                        Name = component.Name,
+                        SpecJson = spec,
+                        IfVersion = component.Version,
+                    }
+            );
+            await ProposeAsync(cause, envelope => envelope.PutComponent = new PutComponent { Writes = { writes } });
+        }
+
+        // If the update fails and is rolled back, the components no longer match this fingerprint, so it is not repeated.
+        var record = new VarWrite
+        {
+            Scope = VarScope.Cluster.ToString(),
+            Key = FrontDoorFile.FingerprintKey,
+            Json = ByteString.CopyFromUtf8(JsonValue.Create(builtIn).ToJsonString()),
+        };
+        await ProposeAsync(cause, envelope => envelope.SetVars = new SetVars { Writes = { record } });
+    }
+
+    private async Task CheckCertificatesAsync(ClusterState state)
+    {
+        var running = state.Running;
+        var checks = running.Assignments.ForComponent(FrontDoorFile.Certificates).ToList();
+        var isBusy = checks.Exists(check => check.Wanted && running.StatusOf(check)?.State != InstanceState.Backoff);
+        if (
+            isBusy
+            || checks.Count == 0
+            || running.Components[FrontDoorFile.Certificates].Stopped
+            || !running.Assignments.ForComponent(FrontDoorFile.Proxy).Any(running.IsServing)
+        )
+        {
+            return;
+        }
+
+        var hosts = RouteTable.Build(state).Select(route => route.Host);
+        var inputs = string.Join(' ', hosts.Concat(InputKeys.Select(key => $"{Find(state, key)?.Version}")));
+        var isChanged = inputs != _checkedInputs;
+        if (!isChanged && !IsRetryDue(state))
+        {
+            return;
+        }
+
+        await ProposeAsync(
+            isChanged ? "the host names or the HTTPS settings may have changed" : "a host name does not lead to the proxies yet",
+            envelope => envelope.ChangeComponent = new ChangeComponent { Name = FrontDoorFile.Certificates, RestartAll = true }
+        );
+        _checkedInputs = inputs;
+        _lastCheck = clock.GetTimestamp();
+        _retryDelay = isChanged ? FirstRetryDelay : 2 * _retryDelay;
+    }
+
+    /// <summary>There are no extra checks after a failed request, because certificate authorities limit failed requests.</summary>
+    private bool IsRetryDue(ClusterState state)
+    {
+        if (_retryDelay > MaxRetryDelay || clock.GetElapsedTime(_lastCheck) < _retryDelay)
+        {
+            return false;
+        }
+
+        var states = CertificateStatus.Parse(TextOf(Find(state, CertificateStatus.Key))).Select(name => name.State).ToHashSet();
+        return states.Contains(CertificateStatus.NotRouted) && !states.Overlaps([CertificateStatus.Refused, CertificateStatus.Failed]);
+    }
+
+    private static ExtraVar? Find(ClusterState state, string key) => state.Vars.Find(new VarName(VarScope.Cluster, key));
+
+    private static string TextOf(ExtraVar? variable) => variable is { IsSecret: false } ? ExtraVar.Unquote(variable.Json) : "";
+
+    private Task<CommandReply> ProposeAsync(string cause, Action<CommandEnvelope> fill)
+    {
+        var envelope = RequestIds.Envelope("", new Model.Actor(session.NodeName, -1, 0), cause);
+        fill(envelope);
+        return LeaderCalls.ProposeAsync(session, envelope);
+    }
+}

@@ -1,0 +1,35 @@
+#!/bin/bash
+# bare.sh TREE BARE: creates BARE, the tree of a newly rented machine, from TREE of machine.sh. It has sshd and sudo. The packages
+# that pryvd installs are in a repository in the tree, because test machines have no Internet access.
+set -eu
+tree=$1 bare=$2
+offered="restic rsync podman catatonit runc iptables nftables conntrack wireguard-tools wireguard-go nginx-light lego curl openssl ca-certificates"
+[ "$(cat "$bare/.complete" 2>/dev/null)" != "$offered" ] || exit 0
+
+inside() { chroot "$bare" env DEBIAN_FRONTEND=noninteractive "$@" >&2; }
+
+rm -rf "$bare"
+cp -a "$tree" "$bare"
+rm "$bare/.complete"
+echo 'APT::Install-Recommends "false";' >"$bare/etc/apt/apt.conf.d/90small"
+echo force-unsafe-io >"$bare/etc/dpkg/dpkg.cfg.d/fast"
+printf '#!/bin/sh\nexit 101\n' >"$bare/usr/sbin/policy-rc.d"
+chmod 755 "$bare/usr/sbin/policy-rc.d"
+inside apt-get update -q
+inside apt-get install -y -q openssh-server sudo
+inside apt-get purge -y -q restic rsync
+inside apt-get clean
+# shellcheck disable=SC2086 # word splitting is intended
+inside apt-get install -y -q --download-only $offered
+
+mkdir -p "$bare/srv/packages"
+cd "$bare/srv/packages"
+for file in "$bare"/var/cache/apt/archives/*.deb; do
+  name=$(basename "$file" | tr -d %)
+  mv "$file" "$name"
+  dpkg-deb -f "$name"
+  printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "$name" "$(stat -c %s "$name")" "$(sha256sum <"$name" | cut -d' ' -f1)"
+done >Packages
+echo 'deb [trusted=yes] file:/srv/packages ./' >"$bare/etc/apt/sources.list"
+rm -rf "$bare/usr/sbin/policy-rc.d" "$bare"/var/lib/apt/lists/* "$bare"/var/cache/apt/*.bin
+echo "$offered" >"$bare/.complete"
