@@ -250,7 +250,7 @@ files:
       }
 backup: false          # the data folder holds only the access log
 traffic: access.json   # 'pryvd traffic' reads this access log
-ports: { http: 80, https: 443, again: auto, again-grpc: auto }
+ports: { http: { node: 80, public: true }, https: { node: 443, public: true }, again: auto, again-grpc: auto }
 checks:
   - http: /alive
     port: http

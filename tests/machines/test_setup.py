@@ -36,7 +36,8 @@ class FromLaptop(OnMachines):
         key, = laptop.home.glob(".config/pryvd/prod-*.recovery.key")
         self.assertEqual((True, 0o600), ("PRIVATE KEY" in key.read_text(), key.stat().st_mode & 0o777))
         self.assertFalse(site[0].has("/var/lib/pryvd/recovery.key"))
-        laptop.pryvd("https", "status")
+        self.assertTrue(laptop.json("network", "status")["enabled"])
+        self.assertIn("notes.example.com", laptop.pryvd("https", "status"))
         self.a_refused_name_blocks_no_other(laptop)
 
     def a_refused_name_blocks_no_other(self, laptop):
@@ -59,7 +60,6 @@ class FromLaptop(OnMachines):
         start = time.monotonic()
         self.assertEqual("k", lab.until("the new route has a certificate", lambda: laptop.fetch("blog.example.com", "-H", "api_key: k"), 120))
         self.measured("from a new route to its certificate", f"{seconds_since(start):.0f} s")
-        laptop.pryvd("https", "status")
         names = {name["name"].split(".")[0]: (name["state"], name["certificate"]) for name in laptop.json("https", "status")["names"]}
         self.assertEqual({"notes": ("ok", "valid"), "blog": ("ok", "valid"), "refused": ("refused", "none"), "elsewhere": ("not_routed", "none")}, names)
         self.assertEqual(1, (laptop.home / "authority.log").read_text().count("accounts in memory"))
@@ -134,6 +134,7 @@ class CreatingWithObstacles(FromLaptop):
         laptop.interrupt(create, "moving the recovery key")
         laptop.interrupt(create, "n2: joining", lambda: site[1].has("/var/lib/pryvd/identity/node.key.next") or site[1].has("/var/lib/pryvd/identity/node.key"))
         laptop.interrupt(create, "waiting for 3")
+        laptop.interrupt(create, "enabling the private network")
         laptop.pryvd(*create)
 
         self.assertEqual(["voter"] * 3, [member["role"] for member in laptop.json("status")["members"]])

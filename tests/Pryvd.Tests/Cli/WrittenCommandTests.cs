@@ -16,7 +16,8 @@ public sealed class WrittenCommandTests
     {
         var commands = WrittenCommands.All().ToList();
         Assert.True(commands.Count > 200, $"only {commands.Count} were found");
-        Assert.Equal("", string.Join('\n', commands.Select(command => FindError(command.Place, command.Words)).OfType<string>()));
+        var errors = commands.Select(command => FindError(command.Place, command.Words)).OfType<string>().ToList();
+        Assert.True(errors.Count == 0, string.Join('\n', errors));
     }
 
     [Fact]

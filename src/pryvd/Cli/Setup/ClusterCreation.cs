@@ -17,7 +17,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <returns>The id of the cluster, and the local file with its recovery key, or null if the key was taken elsewhere.</returns>
-    public async Task<(string ClusterId, string? KeyFile)> RunAsync()
+    public async Task<(string ClusterId, string? KeyFile)> RunAsync(bool withNetwork)
     {
         var contexts = ContextFile.Read(call.Terminal);
         var folder = contexts.Folder;
@@ -37,6 +37,12 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
 
             await WaitForVotersAsync(first!);
             SaveContext(first!, id);
+            if (withNetwork)
+            {
+                setup.Report(name, "enabling the private network");
+                await first!.Machine.RunAsync("enable the private network", "pryvd network enable --yes");
+            }
+
             return (id, keyFile);
         }
         catch (CliException failure) when (failure.Hint is null)

@@ -14,6 +14,7 @@ internal static class ClusterCreate
     {
         var name = new Argument<string>("NAME") { Description = "Name of the cluster, and of its context on this computer" };
         var options = new SetupOptions();
+        var noNetwork = new Option<bool>("--no-network") { Description = "Do not enable the private network" };
         return new Verb(
             "create",
             "Check machines over ssh, install pryvd on them and join them into a cluster; can be run again after a failure",
@@ -25,6 +26,7 @@ internal static class ClusterCreate
             options.Machines,
             options.Packages,
             options.NoEngine,
+            noNetwork,
             options.SudoPasswordFile,
             options.Yes,
         }.WithAction(globals, async call =>
@@ -40,7 +42,7 @@ internal static class ClusterCreate
             }
 
             using var setup = new MachineSetup(call, options);
-            var (id, keyFile) = await new ClusterCreation(call, setup, cluster).RunAsync();
+            var (id, keyFile) = await new ClusterCreation(call, setup, cluster).RunAsync(!call.Value(noNetwork));
             var json = new JsonObject
             {
                 ["cluster"] = cluster,
