@@ -20,7 +20,7 @@ internal static class AdmitCommand
 
         if (FindToken(transaction, command) is not { } token)
         {
-            return Reply.NotFound("the cluster knows no such token; make a new one on a member with pryvd token create");
+            return Reply.NotFound("the token is unknown; create a new one on a member with 'pryvd token create'");
         }
 
         if (token.FindRetryingNode(transaction.State.Nodes, command.Node.Name, command.Node.Certificate.KeyHash.Span) is { } known)
@@ -35,7 +35,7 @@ internal static class AdmitCommand
 
         if (token.StateAt(transaction.TimeMs) is var state and not "usable")
         {
-            return Reply.Conflict($"token {token.Id} is {state}; make a new one on a member with pryvd token create");
+            return Reply.Conflict($"token {token.Id} is {state}; run 'pryvd token create' on a member to get a new one");
         }
 
         return CheckAdmission(transaction, command.Node) ?? Admit(transaction, token, command);
@@ -64,18 +64,18 @@ internal static class AdmitCommand
         if (record.CommandVersion < cluster.ClusterVersion)
         {
             return Reply.Conflict(
-                $"node {record.Name} knows command set {record.CommandVersion}, the cluster uses {cluster.ClusterVersion}; install the cluster's version on it first"
+                $"node {record.Name} supports command set {record.CommandVersion}, the cluster uses {cluster.ClusterVersion}; install the cluster's version on it first"
             );
         }
 
         if (transaction.State.Revoked.ContainsKey(record.Certificate.Serial.ToLowerInvariant()))
         {
-            return Reply.Conflict($"certificate {record.Certificate.Serial} is revoked; ask for a new one");
+            return Reply.Conflict($"certificate {record.Certificate.Serial} is revoked; request a new certificate");
         }
 
         if (transaction.State.Nodes.FindMember(NodeRecords.MemberOf(record.Member)) is { } holder)
         {
-            return Reply.Conflict($"member {record.Member} belongs to node {holder.Name}; a member id is never used twice");
+            return Reply.Conflict($"member {record.Member} belongs to node {holder.Name}; member ids cannot be reused");
         }
 
         return CheckIdentity(transaction, record);
@@ -103,7 +103,7 @@ internal static class AdmitCommand
 
         return transaction.State.Nodes.Count < Limits.Nodes
             ? null
-            : Reply.Conflict($"the cluster has {Limits.Nodes} nodes, which is the most it may have; decommission some");
+            : Reply.Conflict($"the cluster has {Limits.Nodes} nodes, which is the cluster's limit; decommission some");
     }
 
     private static CommandReply Admit(StateTransaction transaction, Token token, AdmitNode command)

@@ -16,7 +16,7 @@ internal static class ClusterCommands
         if (transaction.State.Cluster is { } existing)
         {
             return Reply.Conflict(
-                $"the cluster '{existing.Name}' exists already; a second one needs nodes and data folders of its own"
+                $"the cluster '{existing.Name}' already exists; a second cluster needs its own nodes and data folders"
             );
         }
 
@@ -55,14 +55,14 @@ internal static class ClusterCommands
         if (command.Version <= cluster.ClusterVersion)
         {
             return Reply.Conflict(
-                $"the cluster's version is {cluster.ClusterVersion} and only goes up; {command.Version} is not above it"
+                $"the cluster's version is {cluster.ClusterVersion} and can only increase; {command.Version} is not above it"
             );
         }
 
         if (CommandVersions.FindNodeBehind(transaction.State, command.Version) is { } behind)
         {
             return Reply.Conflict(
-                $"node {behind.Name} knows command set {behind.CommandVersion} only, not {command.Version}; upgrade it first"
+                $"node {behind.Name} supports command set {behind.CommandVersion} only, not {command.Version}; upgrade it first"
             );
         }
 
@@ -77,7 +77,7 @@ internal static class ClusterCommands
         if (command.Epoch <= cluster.Epoch.Value)
         {
             return Reply.Conflict(
-                $"the cluster is in epoch {cluster.Epoch} and epochs only go up; {command.Epoch} is not above it"
+                $"the cluster is in epoch {cluster.Epoch} and epochs can only increase; {command.Epoch} is not above it"
             );
         }
 
@@ -102,7 +102,7 @@ internal static class ClusterCommands
         if (cluster.PreviousDeadTimeoutMs != command.FormerMs)
         {
             return Reply.Conflict(
-                $"the former dead timeout is {cluster.PreviousDeadTimeoutMs} ms, decided was from {command.FormerMs} ms; nothing was changed"
+                $"the former dead timeout is {cluster.PreviousDeadTimeoutMs} ms, but the decision was based on {command.FormerMs} ms; nothing was changed"
             );
         }
 
@@ -143,7 +143,7 @@ internal static class ClusterCommands
     {
         if (!Names.IsName(command.ClusterId) || !Names.IsName(command.Name))
         {
-            return $"'{Clip.To(command.Name, Names.MaxName)}' is no name for a cluster; it has letters, digits and ._- (at most {Names.MaxName})";
+            return $"'{Clip.To(command.Name, Names.MaxName)}' is not a valid cluster name; use letters, digits and ._- (at most {Names.MaxName})";
         }
 
         if (
@@ -158,7 +158,7 @@ internal static class ClusterCommands
         return NodeRecords.Validate(command.Node)
             ?? (
                 command.Node.Member.Length == 0
-                    ? $"node {command.Node.Name} cannot begin a cluster as an observer: a member id is needed"
+                    ? $"node {command.Node.Name} cannot create a cluster as an observer: a member id is needed"
                     : null
             );
     }

@@ -27,7 +27,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
                 before,
                 command.Index,
                 Reply.Invalid(
-                    $"the entry at index {command.Index} is no command, or is longer than {Limits.CommandBytes} bytes; nothing was changed. Propose a valid one."
+                    $"the entry at index {command.Index} is not a valid command, or is longer than {Limits.CommandBytes} bytes; nothing was changed."
                 )
             );
         }
@@ -103,18 +103,19 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         if (!id.IsValid)
         {
             return Reply.Invalid(
-                $"a request id is {RequestId.Length} hexadecimal digits with the applied index at its making; ask the daemon for one, or send none"
+                $"a request id must have {RequestId.Length} hexadecimal digits and the log index of its creation; get one from the daemon, or omit it"
             );
         }
 
         if (index - id.CreatedAt > replyRetention || id.CreatedAt > index)
         {
             return Reply.OutcomeUnknown(
-                $"the request was made at index {id.CreatedAt}, now is {index}, and replies are kept for {replyRetention} entries, so whether it was applied before is not known. Look at the state, then ask again with a new request id."
+                $"the request may already have been applied: it was created at index {id.CreatedAt}, the log is at {index}, and replies are kept for only {replyRetention} entries. Check the state, then retry with a new request id."
             );
         }
 
-        return records.FindReply(id);
+        var stored = records.FindReply(id);
+        return stored is { Message.Length: > 0 } ? LegacyReplyText.ToCurrent(stored) : stored;
     }
 
     /// <summary>Stores the reply for duplicate detection, and deletes replies that are past the retention limit.</summary>
@@ -132,7 +133,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
 
         if (!id.IsNone)
         {
-            transaction.StoreReply(id, reply);
+            var isLegacy = reply.Message.Length > 0 && transaction.State.Cluster is not { ClusterVersion: >= CommandVersions.Fifth };
+            transaction.StoreReply(id, isLegacy ? LegacyReplyText.ToLegacy(reply) : reply);
         }
     }
 
@@ -140,11 +142,11 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     {
         if (envelope.Version == 0)
         {
-            return "the command says no version of the command set; set CommandEnvelope.version";
+            return "the command does not specify a command set version; set CommandEnvelope.version";
         }
 
         return state.Cluster is null && envelope.CommandCase != Case.BootstrapCluster
-            ? "there is no cluster yet; make one with pryvd init, or join one with pryvd join"
+            ? "there is no cluster yet; create one with 'pryvd init', or join one with 'pryvd join'"
             : null;
     }
 
@@ -179,7 +181,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         {
             fault = failure;
             return Reply.Invalid(
-                "a fault in pryvd keeps this from being done; nothing was changed. The log of the daemon has the details: please report them"
+                "the command failed with an internal error; nothing was changed. Please report this bug with the daemon's log"
             );
         }
     }
@@ -223,7 +225,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             Case.AddUsers => UserCommands.Apply(transaction, records, envelope.AddUsers),
             Case.RemoveUsers => UserCommands.Apply(transaction, records, envelope.RemoveUsers),
             Case.ReplicateUser => UserReplicaCommand.Apply(transaction, records, envelope.ReplicateUser),
-            _ => Reply.Invalid("the entry holds no command that this version knows; nothing was changed"),
+            _ => Reply.Invalid("the entry contains no command that this version supports; nothing was changed"),
         };
 
     /// <summary>

@@ -17,7 +17,7 @@ internal static class ComponentCommands
         if (command.Writes.Count is 0 or > Limits.WritesInCommand || HasRepeatedName(command))
         {
             return Reply.Invalid(
-                $"a command puts from 1 to {Limits.WritesInCommand} components, each once, not {command.Writes.Count}"
+                $"a command must contain from 1 to {Limits.WritesInCommand} components, each once, not {command.Writes.Count}"
             );
         }
 
@@ -46,7 +46,7 @@ internal static class ComponentCommands
 
         if (component.Deleting)
         {
-            return Reply.Conflict($"component {component.Name} is being deleted; nothing of it can be changed any more");
+            return Reply.Conflict($"component {component.Name} is being deleted and can no longer be changed");
         }
 
         if (command.HasStopped && command.Stopped != component.Stopped)
@@ -131,14 +131,14 @@ internal static class ComponentCommands
         if (old is { Deleting: true } && !isRollback)
         {
             return Reply.Conflict(
-                $"component {write.Name} is being deleted; apply it again when pryvd component list no longer shows it"
+                $"component {write.Name} is being deleted; apply it again when 'pryvd component list' no longer shows it"
             );
         }
 
         if (old is not null && WouldOrphanData(transaction, old.Spec, spec))
         {
             return Reply.Conflict(
-                $"component {write.Name} has data that it would not find again, because {(spec.Parts.Count > 0 ? "parts keep theirs in folders of their own" : "parts kept it in folders of their own")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders"
+                $"component {write.Name} would lose access to its data, because {(spec.Parts.Count > 0 ? "parts store their data in separate folders" : "its parts stored the data in separate folders")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders"
             );
         }
 
@@ -292,7 +292,7 @@ internal static class ComponentCommands
             if (transaction.State.Running.Assignments.Find(instance) is not { } found || !CanRestart(component, found))
             {
                 return Reply.Conflict(
-                    $"instance {instance} does not run, so it cannot be restarted; pryvd component show {command.Name} shows those that do"
+                    $"instance {instance} is not running, so it cannot be restarted; pryvd component show {command.Name} lists the running instances"
                 );
             }
 
@@ -346,13 +346,13 @@ internal static class ComponentCommands
         component = found!;
         return found is null
             ? Reply.NotFound(
-                $"there is no component '{Clip.To(name, Names.MaxName)}'; pryvd component list shows those that exist"
+                $"there is no component '{Clip.To(name, Names.MaxName)}'; 'pryvd component list' lists the components"
             )
             : null;
     }
 
     public static CommandReply WrongVersion(string name, long version, long ifVersion) =>
         Reply.Conflict(
-            $"component {name} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Look at it again and decide anew."
+            $"component {name} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Check its current version and try again."
         );
 }

@@ -171,12 +171,12 @@ internal static partial class DecideCommand
         var primary = transaction.State.Running.Assignments.PrimaryOf(old.Instance);
         if (component.Deleting || component.Stopped || old is not { Role: InstanceRole.Follower, Wanted: true })
         {
-            return $"{old.Instance} cannot take over: it follows nobody, or shall not run";
+            return $"{old.Instance} cannot take over: it is not a follower, or is supposed to be stopped";
         }
 
         if ((primary?.Changed.Value ?? 0) != decision.PrimaryChanged)
         {
-            return $"the primary was changed at index {primary?.Changed ?? LogIndex.Zero}, decided was from {decision.PrimaryChanged}";
+            return $"the primary was changed at index {primary?.Changed ?? LogIndex.Zero}, but the decision was based on {decision.PrimaryChanged}";
         }
 
         if (primary is not null)

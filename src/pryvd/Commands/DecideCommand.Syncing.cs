@@ -14,7 +14,7 @@ internal static partial class DecideCommand
         var primary = transaction.State.Running.Assignments.PrimaryOf(old.Instance);
         if (old.Role != InstanceRole.Follower || primary is null || primary.Changed.Value != decision.PrimaryChanged)
         {
-            return $"{old.Instance} follows nobody, or its primary was changed meanwhile";
+            return $"{old.Instance} is not a follower, or its primary has changed in the meantime";
         }
 
         SetInSync(transaction, old, decision, decision.Action == InSyncAction);

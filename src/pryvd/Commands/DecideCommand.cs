@@ -31,7 +31,7 @@ internal static partial class DecideCommand
         if (command.Decisions.Count + command.Steps.Count is 0 or > Limits.DecisionsInCommand)
         {
             return Reply.Invalid(
-                $"a command holds from 1 to {Limits.DecisionsInCommand} decisions, not {command.Decisions.Count + command.Steps.Count}"
+                $"a command must hold between 1 and {Limits.DecisionsInCommand} decisions, not {command.Decisions.Count + command.Steps.Count}"
             );
         }
 
@@ -137,7 +137,7 @@ internal static partial class DecideCommand
             ),
             ("place" or "update" or "start" or "stop" or "remove", _, _) =>
                 $"{instance} has no assignment, or its component is gone",
-            _ => $"'{Clip.To(decision.Action, 32)}' is no action; it is place, update, stop, start or remove",
+            _ => $"'{Clip.To(decision.Action, 32)}' is not a valid action; expected place, update, stop, start or remove",
         };
     }
 
@@ -146,13 +146,13 @@ internal static partial class DecideCommand
         var version = component?.Version ?? 0;
         if (version != decision.ComponentVersion)
         {
-            return $"component {Clip.To(decision.Component, Names.MaxName)} has version {version}, decided was from {decision.ComponentVersion}";
+            return $"component {Clip.To(decision.Component, Names.MaxName)} has version {version}, but the decision was based on {decision.ComponentVersion}";
         }
 
         var changed = old?.Changed ?? LogIndex.Zero;
         return changed.Value == decision.AssignmentChanged
             ? null
-            : $"the assignment was changed at index {changed}, decided was from {decision.AssignmentChanged}";
+            : $"the assignment was changed at index {changed}, but the decision was based on {decision.AssignmentChanged}";
     }
 
     private static string? Place(
@@ -179,7 +179,7 @@ internal static partial class DecideCommand
 
         if (old is null && transaction.State.Running.Assignments.Count >= Limits.Instances)
         {
-            return $"the cluster has {Limits.Instances} instances, which is the most it may have";
+            return $"the cluster has {Limits.Instances} instances, which is the cluster's limit";
         }
 
         var placed = ScheduledRuns.Placed(
@@ -304,7 +304,7 @@ internal static partial class DecideCommand
 
         if (old.Rollback.ReturnTo > 0)
         {
-            return $"{old.Instance} must get its data from before the update first";
+            return $"{old.Instance} must first be rolled back to its data from before the update";
         }
 
         var unchanged = old.Unchanged;
@@ -374,7 +374,7 @@ internal static partial class DecideCommand
 
         if (old.Rollback.BlocksStart)
         {
-            return $"the data of {old.Instance} must be copied or brought back first";
+            return $"the data of {old.Instance} must be copied or rolled back first";
         }
 
         transaction.Change(
@@ -550,7 +550,7 @@ internal static partial class DecideCommand
 
         if (node.Changed.Value != decidedFrom)
         {
-            return $"node {node.Name} was changed at index {node.Changed}, decided was from {decidedFrom}";
+            return $"node {node.Name} was changed at index {node.Changed}, but the decision was based on {decidedFrom}";
         }
 
         var why = node switch
@@ -560,7 +560,7 @@ internal static partial class DecideCommand
             { Role: NodeRole.Witness } => "a witness",
             _ => null,
         };
-        return why is null ? null : $"node {node.Name} takes no instances: it is {why}";
+        return why is null ? null : $"node {node.Name} does not accept instances: it is {why}";
     }
 
     /// <summary>
@@ -578,7 +578,7 @@ internal static partial class DecideCommand
         var specPorts = StandIns.WithSparePorts(spec);
         if (ports.Count != specPorts.Count || ports.Values.Distinct().Count() < ports.Count)
         {
-            return $"{instance} has {specPorts.Count} ports, given were {ports.Count}, or one number twice";
+            return $"{instance} has {specPorts.Count} ports, but the decision assigns {ports.Count}, or one number twice";
         }
 
         foreach (var (name, wanted) in specPorts)

@@ -95,20 +95,20 @@ internal static class JobCommand
 
         var subject = first.Subjects.First(command.Job.Subjects.Contains);
         return Reply.Conflict(
-            $"job {first.Id} ({first.Kind}, started by {first.Actor}) is under way for {subject}, so nothing was started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it"
+            $"job {first.Id} ({first.Kind}, started by {first.Actor}) is already running for {subject}, so nothing was started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it"
         );
     }
 
     private static CommandReply? CheckCanStart(StateTransaction transaction) =>
         transaction.State.Jobs.Values.Count(job => job.IsOpen) >= Limits.Jobs
-            ? Reply.Conflict($"{Limits.Jobs} jobs are under way, which is the most that may be; 'pryvd job list' shows them")
+            ? Reply.Conflict($"{Limits.Jobs} jobs are running, which is the limit allowed; 'pryvd job list' shows them")
             : null;
 
     private static CommandReply? CheckCanChange(PutJob command, Job? before)
     {
         if (before is null)
         {
-            return Reply.NotFound($"there is no job {command.Id}; 'pryvd job list' shows those that there are");
+            return Reply.NotFound($"there is no job {command.Id}; 'pryvd job list' lists the existing ones");
         }
 
         if (!before.IsOpen)
@@ -119,7 +119,7 @@ internal static class JobCommand
         if (before.Changed.Value != command.Changed)
         {
             return Reply.Conflict(
-                $"job {before.Id} has moved on meanwhile, to its step {before.Step}; nothing was changed. Try again"
+                $"job {before.Id} has advanced in the meantime to step {before.Step}; nothing was changed. Try again"
             );
         }
 

@@ -93,7 +93,7 @@ public static class JobRecords
             || !EnumNames.TryParseJobState(record.State, out _)
         )
         {
-            return "the command holds no job: it has a kind, a step and a state";
+            return "the job is invalid: it needs a kind, a step and a state";
         }
 
         if (record.Subjects.Count > Limits.JobSubjects || !record.Subjects.All(IsSubject))
@@ -106,7 +106,7 @@ public static class JobRecords
             + (record.Work?.Command.Length ?? 0)
             + record.Values.Sum(item => (long)item.Key.Length + item.Value.Length);
         return length > Limits.JobCharacters || !record.Values.Keys.All(Names.IsName)
-            ? $"what a job keeps has {length} characters, at most {Limits.JobCharacters} are possible, under names of letters, digits and ._-"
+            ? $"the state of the job has {length} characters, at most {Limits.JobCharacters} are possible, under names of letters, digits and ._-"
             : null;
     }
 

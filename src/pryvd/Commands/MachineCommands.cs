@@ -33,7 +33,7 @@ internal static class MachineCommands
 
         if (old is null && transaction.State.Sources.Count >= 2 * SourceSetting.MaxSources)
         {
-            return Reply.Conflict($"{transaction.State.Sources.Count} sources are remembered, which is the most that may be");
+            return Reply.Conflict($"{transaction.State.Sources.Count} discovery sources are recorded, which is the limit allowed");
         }
 
         var now = new MachineSource(
@@ -69,7 +69,7 @@ internal static class MachineCommands
         }
 
         return machines.DistinctBy(machine => machine.Name).Count() < machines.Count
-            ? "a machine is there twice"
+            ? "the list contains a machine twice"
             : machines.Select(machine => machine.Validate()).FirstOrDefault(error => error is not null);
     }
 

@@ -37,12 +37,12 @@ internal static class MemberCommands
         if (node.Member != NodeRecords.MemberOf(command.OldMember))
         {
             return Reply.Conflict(
-                $"node {node.Name} is {(node.Member.IsNone ? "an observer" : $"member {node.Member}")} by now, not {Clip.To(command.OldMember, Names.MaxName)}; look at the state and propose again"
+                $"node {node.Name} is {(node.Member.IsNone ? "an observer" : $"member {node.Member}")} by now, not {Clip.To(command.OldMember, Names.MaxName)}; check the node's state and try again"
             );
         }
 
         return !member.IsNone && transaction.State.Nodes.FindMember(member) is { } holder
-            ? Reply.Conflict($"member {member} belongs to node {holder.Name}; a member id is never used twice")
+            ? Reply.Conflict($"member {member} belongs to node {holder.Name}; member ids cannot be reused")
             : Rejoin(transaction, node, member, command);
     }
 
@@ -130,7 +130,7 @@ internal static class MemberCommands
         if (node.State != NodeState.Commissioning)
         {
             return Reply.Conflict(
-                $"node {node.Name} is {node.State.Word()}; only a join that never came to an end expires. Decommission it instead"
+                $"node {node.Name} is {node.State.Word()}; only a join that was never completed can expire. Decommission it instead"
             );
         }
 

@@ -14,14 +14,14 @@ internal static class NodeCommands
         if (!Names.IsName(command.Name))
         {
             return Reply.Invalid(
-                $"'{Clip.To(command.Name, Names.MaxName)}' is no node name; it has letters, digits and ._- (at most {Names.MaxName})"
+                $"'{Clip.To(command.Name, Names.MaxName)}' is not a valid node name; use only letters, digits and ._- (at most {Names.MaxName})"
             );
         }
 
         var before = transaction.State.Commissioned.GetValueOrDefault(command.Name);
         if (before is null && transaction.State.Commissioned.Count >= Limits.CommissionedNames)
         {
-            return Reply.Conflict($"{Limits.CommissionedNames} names are remembered, which is the most that may be");
+            return Reply.Conflict($"{Limits.CommissionedNames} node names are recorded, which is the limit allowed");
         }
 
         var now = Merge(
@@ -52,21 +52,21 @@ internal static class NodeCommands
         )
         {
             return Reply.Invalid(
-                $"node {node.Name} cannot go from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': both must be states, and decommissioned is reached by dismissing the node"
+                $"node {node.Name} cannot change from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': both must be states, and decommissioned is reached by dismissing the node"
             );
         }
 
         if (node.State != from)
         {
             return Reply.Conflict(
-                $"node {node.Name} is {node.State.Word()}, not {from.Word()}; nothing was changed. Look at it and decide anew"
+                $"node {node.Name} is {node.State.Word()}, not {from.Word()}; nothing was changed. Check its state and try again"
             );
         }
 
         if (!NodeLifecycle.Allows(from, to))
         {
             return Reply.Conflict(
-                $"node {node.Name} cannot go from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}"
+                $"node {node.Name} cannot change from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}"
             );
         }
 
@@ -84,7 +84,7 @@ internal static class NodeCommands
         {
             return node.ReportedTags.Has(absent)
                 ? Reply.Conflict(
-                    $"node {node.Name} says tag '{absent}' of itself; remove it from its configuration, or set another value"
+                    $"node {node.Name} reports the tag '{absent}' from its own settings; remove it from its configuration, or set another value"
                 )
                 : Reply.NotFound($"node {node.Name} has no tag '{Clip.To(absent, Names.MaxName)}'");
         }

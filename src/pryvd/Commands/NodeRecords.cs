@@ -48,12 +48,12 @@ public static class NodeRecords
 
         if (!Names.IsName(record.Id) || !Names.IsName(record.Name))
         {
-            return $"'{Clip.To(record.Name, Names.MaxName)}' with id '{Clip.To(record.Id, Names.MaxName)}' is no node: name and id have letters, digits and ._- (at most {Names.MaxName})";
+            return $"'{Clip.To(record.Name, Names.MaxName)}' with id '{Clip.To(record.Id, Names.MaxName)}' is not a valid node: its name and id may contain only letters, digits and ._- (at most {Names.MaxName})";
         }
 
         if (record.Member.Length > 0 && !MemberId.TryParse(record.Member, out _))
         {
-            return $"'{Clip.To(record.Member, Names.MaxName)}' is no member id; it has 1 to 16 hexadecimal digits and is not 0, or is empty for an observer";
+            return $"'{Clip.To(record.Member, Names.MaxName)}' is not a valid member id; expected 1 to 16 hexadecimal digits other than 0, or nothing for an observer";
         }
 
         return ValidateReport(record.Address, record.Datacenter, record.Version)
@@ -68,7 +68,7 @@ public static class NodeRecords
     {
         if (address.Length is 0 or > Limits.AddressCharacters || !address.Contains(':'))
         {
-            return $"'{Clip.To(address, Limits.AddressCharacters)}' is no address; it is HOST:PORT of the peer port";
+            return $"'{Clip.To(address, Limits.AddressCharacters)}' is not a valid peer address; expected HOST:PORT of the peer port";
         }
 
         return (datacenter.Length > 0 && !Names.IsName(datacenter)) || version.Length > Names.MaxName
@@ -79,12 +79,12 @@ public static class NodeRecords
     internal static string? ValidateGroup(string group) =>
         group.Length == 0 || Names.IsName(group)
             ? null
-            : $"'{Clip.To(group, Names.MaxName)}' is no group; it has letters, digits and ._- (at most {Names.MaxName})";
+            : $"'{Clip.To(group, Names.MaxName)}' is not a valid group name; use letters, digits and ._- (at most {Names.MaxName})";
 
     internal static string? ValidateRole(string role) =>
         EnumNames.TryParseRole(role, out _)
             ? null
-            : $"'{Clip.To(role, Names.MaxName)}' is no role; it is auto, voter, observer or witness";
+            : $"'{Clip.To(role, Names.MaxName)}' is not a valid role; expected auto, voter, observer or witness";
 
     internal static string? ValidateCertificate(CertificateRecord? certificate) =>
         certificate is not null
@@ -93,7 +93,7 @@ public static class NodeRecords
         && certificate.Der.Length is > 0 and <= Limits.BlobBytes
         && certificate.NotAfterMs is >= 0 and <= Limits.MaxTimeMs
             ? null
-            : $"the command holds no valid certificate: a serial of 1 to {MaxSerial} hexadecimal digits, a key hash of {HashBytes} bytes, at most {Limits.BlobBytes} bytes of DER and an end of validity are needed";
+            : $"the command contains no valid certificate: a serial of 1 to {MaxSerial} hexadecimal digits, a key hash of {HashBytes} bytes, at most {Limits.BlobBytes} bytes of DER and an end of validity are needed";
 
     internal static string? ValidateSealingKey(ByteString key) =>
         key.Length <= Limits.BlobBytes ? null : $"the sealing key has {key.Length} bytes, at most {Limits.BlobBytes} are allowed";

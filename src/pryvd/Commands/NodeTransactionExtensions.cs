@@ -58,13 +58,13 @@ internal static class NodeTransactionExtensions
         if (found is null)
         {
             return Reply.NotFound(
-                $"there is no node '{Clip.To(nameOrId, Names.MaxName)}'; pryvd node list shows those that exist"
+                $"there is no node '{Clip.To(nameOrId, Names.MaxName)}'; 'pryvd node list' lists the nodes"
             );
         }
 
         return found.IsRemoved
             ? Reply.Conflict(
-                $"node {found.Name} ({found.Id}) is decommissioned and cannot come back; its name may join again with a new token"
+                $"node {found.Name} ({found.Id}) is decommissioned; a machine with that name can join again with a new token"
             )
             : null;
     }

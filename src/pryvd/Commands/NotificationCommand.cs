@@ -27,7 +27,7 @@ internal static class NotificationCommand
         if (old is null && transaction.State.Notifications.Count >= 2 * ReceiverSetting.MaxReceivers)
         {
             return Reply.Conflict(
-                $"{transaction.State.Notifications.Count} receivers are remembered, which is the most that may be"
+                $"{transaction.State.Notifications.Count} receivers are recorded, which is the limit allowed"
             );
         }
 
@@ -56,10 +56,10 @@ internal static class NotificationCommand
             || command.Open.Any(alert => alert.Key.Length is 0 or > Notice.MaxKey)
         )
         {
-            return $"a receiver has a name, a problem of at most {NotificationState.MaxErrorLength} characters and at most {NotificationState.MaxOpen} matters of at most {Notice.MaxKey} characters";
+            return $"a receiver has a name, a problem of at most {NotificationState.MaxErrorLength} characters and at most {NotificationState.MaxOpen} open alerts of at most {Notice.MaxKey} characters";
         }
 
-        return command.Open.DistinctBy(alert => alert.Key).Count() < command.Open.Count ? "a matter is there twice" : null;
+        return command.Open.DistinctBy(alert => alert.Key).Count() < command.Open.Count ? "the list contains an alert twice" : null;
     }
 
     /// <summary>Emits an error event only when delivery starts or stops failing.</summary>

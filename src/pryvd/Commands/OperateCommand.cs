@@ -23,7 +23,7 @@ internal static class OperateCommand
             NodeActions.Maintenance => SetTargetState(transaction, node, NodeState.Maintenance),
             NodeActions.Restore => Restore(transaction, node),
             _ => Reply.Invalid(
-                $"'{Clip.To(command.Action, 32)}' is nothing that can be done with a node; it is {string.Join(", ", NodeActions.All)}"
+                $"'{Clip.To(command.Action, 32)}' is not a valid node action; expected one of {string.Join(", ", NodeActions.All)}"
             ),
         };
     }
@@ -65,7 +65,7 @@ internal static class OperateCommand
     {
         var now = node.PreviousState is { } before ? $"{node.State.Word()}, and was {before.Word()} before" : node.State.Word();
         return Reply.Conflict(
-            $"node {node.Name} is {now}, so it cannot become {to.Word()}; nothing was changed. 'pryvd node show {node.Name}' says how it came to that"
+            $"node {node.Name} is {now}, so it cannot become {to.Word()}; nothing was changed. 'pryvd node show {node.Name}' shows its history"
         );
     }
 }

@@ -80,12 +80,12 @@ internal static class StatusCommands
             || assignment.Generation != record.Generation
         )
         {
-            return $"{Clip.To(record.Component, Names.MaxName)}/{instance.Suffix} is not held by that node in generation {record.Generation}";
+            return $"{Clip.To(record.Component, Names.MaxName)}/{instance.Suffix} is not assigned to that node in generation {record.Generation}";
         }
 
         if (!ComponentEnumNames.TryParse<InstanceState>(record.State, out var state))
         {
-            return $"'{Clip.To(record.State, 32)}' is no state of an instance; it is {string.Join(", ", ComponentEnumNames.All<InstanceState>())}";
+            return $"'{Clip.To(record.State, 32)}' is not a valid instance state; expected one of {string.Join(", ", ComponentEnumNames.All<InstanceState>())}";
         }
 
         if (record.HomeMade && !assignment.HomeMade)

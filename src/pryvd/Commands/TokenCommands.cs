@@ -25,7 +25,7 @@ internal static class TokenCommands
         if (transaction.State.Tokens.Count >= Limits.Tokens)
         {
             return Reply.Conflict(
-                $"there are {Limits.Tokens} tokens that can still be used; revoke some, or wait until they have expired"
+                $"there are {Limits.Tokens} valid tokens, the maximum; revoke some, or wait until they expire"
             );
         }
 
@@ -49,14 +49,14 @@ internal static class TokenCommands
         if (!transaction.State.Tokens.TryGetValue(command.Id, out var token))
         {
             return Reply.NotFound(
-                $"there is no token '{Clip.To(command.Id, Names.MaxName)}'; pryvd token list shows those that exist"
+                $"there is no token '{Clip.To(command.Id, Names.MaxName)}'; 'pryvd token list' lists the tokens"
             );
         }
 
         if (token.IsUsed)
         {
             return Reply.Conflict(
-                $"token {token.Id} was used by node {token.UsedByName} already; to take that node out, decommission it"
+                $"token {token.Id} was used by node {token.UsedByName} already; to remove that node, decommission it"
             );
         }
 

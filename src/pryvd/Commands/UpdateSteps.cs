@@ -15,7 +15,7 @@ internal static class UpdateSteps
         var component = transaction.State.Running.Components.GetValueOrDefault(step.Component);
         if (component is null || component.Deleting || component.Version != step.ComponentVersion)
         {
-            return $"component {Clip.To(step.Component, Names.MaxName)} has version {component?.Version ?? 0} or is being deleted, decided was from {step.ComponentVersion}";
+            return $"component {Clip.To(step.Component, Names.MaxName)} has version {component?.Version ?? 0} or is being deleted, but the decision was based on {step.ComponentVersion}";
         }
 
         var reason = Clip.To(step.Reason, Limits.ReasonCharacters);
@@ -24,7 +24,7 @@ internal static class UpdateSteps
             "promote" => Promote(transaction, component, reason),
             "finish" => Finish(transaction, component, reason),
             "roll_back" => RollBack(transaction, component, step.ToVersion, reason),
-            _ => $"'{Clip.To(step.Action, 32)}' is no step of an update; it is promote, finish or roll_back",
+            _ => $"'{Clip.To(step.Action, 32)}' is not a valid update step; expected promote, finish or roll_back",
         };
     }
 
@@ -53,7 +53,7 @@ internal static class UpdateSteps
         if (component.Update.Stage is not (UpdateStage.Canary or UpdateStage.Rolling))
         {
             return Reply.Conflict(
-                $"no update of {component.Name} waits for anything that a person could spare it; 'pryvd component show {component.Name}' shows how it is"
+                $"no update of {component.Name} is waiting for a promotion; 'pryvd component show {component.Name}' shows its state"
             );
         }
 
@@ -99,7 +99,7 @@ internal static class UpdateSteps
     {
         if (!component.Update.IsTrial || transaction.State.Running.Versions.Find(component.Name, to) is not { } previous)
         {
-            return $"no update of {component.Name} is tried out, or version {to} is not kept";
+            return $"no update of {component.Name} is being tested, or version {to} is not kept";
         }
 
         Restore(transaction, component, previous, reason);

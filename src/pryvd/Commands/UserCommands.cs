@@ -52,7 +52,7 @@ internal static class UserCommands
             if (!record.HasHome && candidates.Count == 0)
             {
                 return Reply.Conflict(
-                    $"no instance of {command.Component} takes new users now: none is healthy on a node that takes something new. 'pryvd component show {command.Component}' shows them; --to names one all the same"
+                    $"no instance of {command.Component} accepts new users now: no healthy instance is on a node that is in service. 'pryvd component show {command.Component}' shows them; --to selects one anyway"
                 );
             }
 
@@ -86,7 +86,7 @@ internal static class UserCommands
                 .FirstOrDefault(home => transaction.State.UserCounts[home] > Limits.Users)
                 is { Component: not null } full
             ? Reply.Conflict(
-                $"{full} has {Limits.Users} users, the most that one instance may have; nothing was added. Give the component more instances with 'pryvd component scale'"
+                $"{full} has {Limits.Users} users, which is the limit for one instance; nothing was added. Give the component more instances with 'pryvd component scale'"
             )
             : Reply.Ok(homes);
     }
@@ -151,7 +151,7 @@ internal static class UserCommands
 
         if (records.FindUser(change.Component, change.Key) is not { } user || user.Instance != from)
         {
-            return $"the user does not live in {from} any more";
+            return $"the user is not stored in {from} any more";
         }
 
         if (
@@ -159,7 +159,7 @@ internal static class UserCommands
             || !IsServingInGeneration(transaction, to, change.ToGeneration)
         )
         {
-            return $"{from} or {to} was stopped or moved meanwhile";
+            return $"{from} or {to} has been stopped or moved since the job began";
         }
 
         transaction.Put(
@@ -206,7 +206,7 @@ internal static class UserCommands
         };
         if (records.FindUser(user.Component, user.Key) is { } known)
         {
-            return $"{known.Name} got a home in {known.Instance} meanwhile";
+            return $"{known.Name} has been assigned to {known.Instance} meanwhile";
         }
 
         if (
@@ -215,7 +215,7 @@ internal static class UserCommands
             || !IsServingInGeneration(transaction, user.Instance, change.ToGeneration)
         )
         {
-            return $"{user.Instance} was stopped or moved meanwhile";
+            return $"{user.Instance} has been stopped or moved since the job began";
         }
 
         transaction.Put(user, isNew: true);
@@ -242,7 +242,7 @@ internal static class UserCommands
         if (transaction.State.Running.Components.GetValueOrDefault(command.Component) is not { } component)
         {
             return Reply.NotFound(
-                $"there is no component '{Clip.To(command.Component, Names.MaxName)}'; pryvd component list shows those that exist"
+                $"there is no component '{Clip.To(command.Component, Names.MaxName)}'; 'pryvd component list' lists the components"
             );
         }
 
@@ -253,7 +253,7 @@ internal static class UserCommands
             { } bad
         )
         {
-            return Reply.Invalid($"'{Clip.To(bad.Name, Names.MaxName)}' is no name of a user");
+            return Reply.Invalid($"'{Clip.To(bad.Name, Names.MaxName)}' is not valid as a user name");
         }
 
         return
@@ -266,7 +266,7 @@ internal static class UserCommands
                 .FirstOrDefault()
                 is { } missing
             ? Reply.NotFound(
-                $"there is no instance {component.Name}/{missing}; 'pryvd component show {component.Name}' shows those that there are"
+                $"there is no instance {component.Name}/{missing}; 'pryvd component show {component.Name}' lists the existing ones"
             )
             : null;
     }

@@ -17,7 +17,7 @@ internal static class UserReplicaCommand
         {
             if (known is null)
             {
-                return Reply.NotFound($"{Clip.To(command.Component, Names.MaxName)}/{command.To} keeps no copy of that user");
+                return Reply.NotFound($"{Clip.To(command.Component, Names.MaxName)}/{command.To} has no read-only copy of that user");
             }
 
             RemoveReplica(transaction, known);
@@ -93,14 +93,14 @@ internal static class UserReplicaCommand
         if (transaction.State.Running.Assignments.ServingOf(replica.Instance) is null)
         {
             return Reply.NotFound(
-                $"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' shows those that there are"
+                $"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' lists the existing ones"
             );
         }
 
         if (transaction.State.UserReplicas.Count >= Limits.UserReplicas)
         {
             return Reply.Conflict(
-                $"there are {Limits.UserReplicas} copies of users, which is the most that may be; end some with 'pryvd user replicate USER --to INSTANCE --end'"
+                $"there are {Limits.UserReplicas} copies of users, which is the limit allowed; end some with 'pryvd user replicate USER --to INSTANCE --end'"
             );
         }
 

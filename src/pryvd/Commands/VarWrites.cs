@@ -15,7 +15,7 @@ internal static class VarWrites
         if (writes.Count > Limits.WritesInCommand)
         {
             return Reply.Invalid(
-                $"{writes.Count} variables in one command are more than {Limits.WritesInCommand}; set them in several commands"
+                $"{writes.Count} variables in one command exceed the limit of {Limits.WritesInCommand}; set them in several commands"
             );
         }
 
@@ -78,7 +78,7 @@ internal static class VarWrites
         if (!VarScope.TryParse(scopeText, out var scope))
         {
             return Reply.Invalid(
-                $"'{Clip.To(scopeText, Names.MaxName)}' is no scope; it is cluster, group/G, node/N or component/C, where a name has letters, digits and ._- (at most {Names.MaxName})"
+                $"'{Clip.To(scopeText, Names.MaxName)}' is not a valid scope; expected cluster, group/G, node/N or component/C, where a name has letters, digits and ._- (at most {Names.MaxName})"
             );
         }
 
@@ -86,7 +86,7 @@ internal static class VarWrites
         return Names.IsKey(key)
             ? null
             : Reply.Invalid(
-                $"'{Clip.To(key, Names.MaxName)}' is no key; it has letters, digits and ._-/ (at most {Names.MaxKey})"
+                $"'{Clip.To(key, Names.MaxName)}' is not a valid key; use only letters, digits and ._-/ (at most {Names.MaxKey})"
             );
     }
 
@@ -96,7 +96,7 @@ internal static class VarWrites
         return version == ifVersion
             ? null
             : Reply.Conflict(
-                $"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read it again and decide anew."
+                $"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read its current value and try again."
             );
     }
 
@@ -169,7 +169,7 @@ internal static class VarWrites
         if (bytes > Limits.ValueBytes)
         {
             return Reply.Invalid(
-                $"the value of {name.Key} has {bytes} bytes, at most {Limits.ValueBytes} are allowed; keep large content in a file and its place in the variable"
+                $"the value of {name.Key} has {bytes} bytes, at most {Limits.ValueBytes} are allowed; store large content in a file and put the file's path in the variable"
             );
         }
 
@@ -177,8 +177,8 @@ internal static class VarWrites
         {
             return Reply.Invalid(
                 isSecret
-                    ? $"{name.Key} has a sealed and a plain value; give one of them"
-                    : $"the value of {name.Key} is not valid JSON (nested at most {Limits.JsonDepth} deep); a text needs quotes, for example \"text\""
+                    ? $"{name.Key} has both an encrypted and a plain value; give only one"
+                    : $"the value of {name.Key} is not valid JSON (nested at most {Limits.JsonDepth} deep); a string needs quotes, for example \"text\""
             );
         }
 

@@ -125,19 +125,19 @@ public sealed partial record BackupSettings
     {
         if (!json.StartsWith('"') || json.Length > MaxCharacters)
         {
-            return $"{key} must be a text of at most {MaxCharacters} characters";
+            return $"{key} must be a string with at most {MaxCharacters} characters";
         }
 
         var text = ExtraVar.Unquote(json);
         return key switch
         {
             ScheduleKey when !IsSchedule(text) =>
-                $"{key} must be five fields of cron, in UTC, such as \"0 3 * * *\" for three at night",
+                $"{key} must be a cron expression with five fields, in UTC, such as \"0 3 * * *\" for 3:00 every night",
             KeepKey when !IsRetention(text) =>
-                $"{key} says how many backups are kept, such as \"daily=7 weekly=4\"; it knows {string.Join(", ", RetentionPeriods)}",
+                $"{key} must specify how many backups are kept, such as \"daily=7 weekly=4\"; it knows {string.Join(", ", RetentionPeriods)}",
             RateKey when !Quantities.TryBytes(text, out var rate) || rate < 1_024 =>
-                $"{key} must be the most bytes a second, such as \"20MiB\"",
-            _ => text.Any(char.IsControl) || text.Length == 0 ? $"{key} must be a text without control characters" : null,
+                $"{key} must be a limit in bytes per second, such as \"20MiB\"",
+            _ => text.Any(char.IsControl) || text.Length == 0 ? $"{key} must be a string without control characters" : null,
         };
     }
 

@@ -17,7 +17,7 @@ internal static class JsonFields
         var names = item.EnumerateObject().Select(field => field.Name).ToList();
         if (names.FirstOrDefault(name => !known.Contains(name)) is { } unknown)
         {
-            return $"has the key '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", known)}";
+            return $"has the key '{Clip.To(unknown, 32)}', which is not one of {string.Join(", ", known)}";
         }
 
         return names.Distinct().Count() < names.Count ? "has a key twice" : null;

@@ -16,7 +16,7 @@ public sealed record Machine(string Name, string Address, TagSet Tags, long Miss
     {
         if (!Names.IsName(Name))
         {
-            return $"'{Clip.To(Name, Names.MaxName)}' is no name for a machine; it has letters, digits and ._- (at most {Names.MaxName})";
+            return $"'{Clip.To(Name, Names.MaxName)}' is not a valid machine name; use letters, digits and ._- (at most {Names.MaxName})";
         }
 
         return Address.Length > MaxAddress || Address.Any(char.IsControl)

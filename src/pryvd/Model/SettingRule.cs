@@ -238,7 +238,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
         if (IsTime)
         {
-            return $"{Key} must be a time with its unit, from {Quantities.Time((int)Minimum)} to {Quantities.Time((int)Maximum)}, such as 5m (default {Quantities.Time((int)Default)})";
+            return $"{Key} must be a duration with a unit, from {Quantities.Time((int)Minimum)} to {Quantities.Time((int)Maximum)}, such as 5m (default {Quantities.Time((int)Default)})";
         }
 
         return $"{Key} must be {(OddOnly ? "an odd" : "a whole")} number from {Minimum} to {Maximum} (default {DefaultText ?? Default.ToString(CultureInfo.InvariantCulture)})";

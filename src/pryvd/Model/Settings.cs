@@ -130,12 +130,12 @@ public sealed record Settings
     private string? ValidateSources() =>
         Sources.Count <= SourceSetting.MaxSources
             ? null
-            : $"{Sources.Count} sources of machines are more than {SourceSetting.MaxSources}; put several lists into one";
+            : $"{Sources.Count} discovery sources exceed the limit of {SourceSetting.MaxSources}; put several lists into one";
 
     private string? ValidateReceivers() =>
         Receivers <= ReceiverSetting.MaxReceivers
             ? null
-            : $"{Receivers} receivers of messages are more than {ReceiverSetting.MaxReceivers}; let one pass them on to several people";
+            : $"{Receivers} notification receivers exceed the limit of {ReceiverSetting.MaxReceivers}; use one receiver that forwards to several people";
 
     private string? ValidateTiming() =>
         ElectionMs >= MinHeartbeatsPerElection * HeartbeatMs

@@ -28,7 +28,7 @@ public static class SourceJson
         catch (InvalidOperationException)
         {
             // JSON can encode a lone surrogate, which is not valid Unicode text.
-            return "has a text that is not valid Unicode";
+            return "contains a string that is not valid Unicode";
         }
     }
 

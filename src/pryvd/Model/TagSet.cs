@@ -33,7 +33,7 @@ public sealed class TagSet : IEquatable<TagSet>
     {
         if (_tags.Count > MaxTags)
         {
-            return $"{_tags.Count} tags are more than the {MaxTags} that a node may have; remove some";
+            return $"{_tags.Count} tags exceed the {MaxTags} that a node may have; remove some";
         }
 
         foreach (var (key, value) in _tags)

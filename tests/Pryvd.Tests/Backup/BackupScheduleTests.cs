@@ -102,10 +102,10 @@ public sealed class BackupScheduleTests
     }
 
     [Theory]
-    [InlineData(BackupSettings.ScheduleKey, "\"at night\"", "five fields of cron")]
+    [InlineData(BackupSettings.ScheduleKey, "\"at night\"", "cron expression")]
     [InlineData(BackupSettings.KeepKey, "\"daily=x\"", "how many backups are kept")]
-    [InlineData(BackupSettings.RateKey, "\"fast\"", "bytes a second")]
-    [InlineData(BackupSettings.ToKey, "7", "must be a text")]
+    [InlineData(BackupSettings.RateKey, "\"fast\"", "bytes per second")]
+    [InlineData(BackupSettings.ToKey, "7", "must be a string")]
     public void An_invalid_setting_is_rejected_with_an_example(string key, string json, string reason) =>
         Assert.Contains(
             reason,

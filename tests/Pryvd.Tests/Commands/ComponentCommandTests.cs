@@ -90,7 +90,7 @@ public sealed class ComponentCommandTests
         var restart = ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "restart", "core", 0));
         Assert.Equal(2u, CommandVersions.RequiredBy(restart));
         Assert.Equal(
-            "'restart' is no action; it is place, update, stop, start or remove",
+            "'restart' is not a valid action; expected place, update, stop, start or remove",
             Assert.Single(_records.Apply(restart).Refused).Reason
         );
 
@@ -373,7 +373,7 @@ public sealed class ComponentCommandTests
 
         var rejection = _records.Apply(ComponentCommandBuilder.Put(withParts));
         Assert.Equal("conflict", rejection.Code);
-        Assert.Contains("would not find again", rejection.Message, StringComparison.Ordinal);
+        Assert.Contains("would lose access to its data", rejection.Message, StringComparison.Ordinal);
         Ok(ComponentCommandBuilder.Put(withParts with { Name = "other" }));
     }
 

@@ -21,7 +21,7 @@ public sealed class JobCommandTests
         var rejection = Drain("n2");
         Assert.Equal("conflict", rejection.Code);
         Assert.Contains(
-            "job 1 (drain, started by 1000@n1) is under way for node/n2",
+            "job 1 (drain, started by 1000@n1) is already running for node/n2",
             rejection.Message,
             StringComparison.Ordinal
         );

@@ -102,8 +102,8 @@ public sealed class MachineCommandTests
     [Fact]
     public void An_invalid_machine_list_is_rejected()
     {
-        AssertRejected("is no name", Record("", new MachineRecord { Name = "a b" }));
-        AssertRejected("there twice", Record("", new MachineRecord { Name = "a" }, new MachineRecord { Name = "a" }));
+        AssertRejected("is not a valid machine name", Record("", new MachineRecord { Name = "a b" }));
+        AssertRejected("a machine twice", Record("", new MachineRecord { Name = "a" }, new MachineRecord { Name = "a" }));
         AssertRejected("at most 500", Record(new string('x', 501)));
         AssertRejected(
             "at most 5000",
@@ -120,7 +120,7 @@ public sealed class MachineCommandTests
             Ok(Make.Set("cluster", $"pryvd.discovery.s{number}", Source));
         }
 
-        AssertRejected("more than 32", Make.Set("cluster", "pryvd.discovery.last", Source));
+        AssertRejected("the limit of 32", Make.Set("cluster", "pryvd.discovery.last", Source));
         Assert.Equal(SourceSetting.MaxSources, records.State.Settings.Sources.Count);
     }
 

@@ -51,10 +51,10 @@ public sealed class NodeCommandTests
     public void An_unknown_expired_or_revoked_token_is_refused()
     {
         var node = Make.Node("n2", "id2", "2", 2);
-        AssertRejected(ReplyCodes.NotFound, "no such token", Make.Admit("t9", node));
+        AssertRejected(ReplyCodes.NotFound, "token is unknown", Make.Admit("t9", node));
         var wrong = Make.Admit("t1", node);
         wrong.AdmitNode.TokenHash = Make.Hash(8);
-        AssertRejected(ReplyCodes.NotFound, "no such token", wrong);
+        AssertRejected(ReplyCodes.NotFound, "token is unknown", wrong);
         Ok(records.Apply(Make.Token("t2")));
         Ok(records.Apply(Make.Envelope(envelope => envelope.RevokeToken = new RevokeToken { Id = "t2" })));
         AssertRejected(ReplyCodes.Conflict, "is revoked", Make.Admit("t2", node));
@@ -69,11 +69,11 @@ public sealed class NodeCommandTests
             Ok(records.Apply(Make.Token($"n{number}")));
         }
 
-        AssertRejected(ReplyCodes.Conflict, "can still be used", Make.Token("one-more"));
+        AssertRejected(ReplyCodes.Conflict, "valid tokens", Make.Token("one-more"));
         Ok(records.Apply(Make.Envelope(envelope => envelope.RevokeToken = new RevokeToken { Id = "n7" })));
         Ok(records.Apply(Make.Token("one-more")));
         Assert.DoesNotContain("n7", records.State.Tokens.Keys);
-        AssertRejected(ReplyCodes.Conflict, "can still be used", Make.Token("another"));
+        AssertRejected(ReplyCodes.Conflict, "valid tokens", Make.Token("another"));
     }
 
     [Fact]
@@ -157,9 +157,9 @@ public sealed class NodeCommandTests
             .Select(row => NodeHistoryRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)).To);
         Assert.Equal([NodeState.Commissioning, NodeState.Ready, NodeState.Decommissioning, NodeState.Decommissioned], steps);
         Assert.Contains("c002", records.State.Revoked.Keys);
-        AssertRejected(ReplyCodes.Conflict, "cannot come back", Rejoin("id2", "2", "7"));
-        AssertRejected(ReplyCodes.Conflict, "cannot come back", Renew("id2", 9));
-        AssertRejected(ReplyCodes.Conflict, "cannot come back", Make.Dismiss("id2"));
+        AssertRejected(ReplyCodes.Conflict, "is decommissioned", Rejoin("id2", "2", "7"));
+        AssertRejected(ReplyCodes.Conflict, "is decommissioned", Renew("id2", 9));
+        AssertRejected(ReplyCodes.Conflict, "is decommissioned", Make.Dismiss("id2"));
         AssertRejected(ReplyCodes.Conflict, "already used", Make.Admit("t1", Make.Node("n2", "id2", "2", 2)));
     }
 
@@ -191,7 +191,7 @@ public sealed class NodeCommandTests
     public void A_state_change_must_start_from_the_current_state_and_be_a_valid_transition()
     {
         AssertRejected(ReplyCodes.Conflict, "is ready, not dead", Make.State("n1", "dead", "ready"));
-        AssertRejected(ReplyCodes.Conflict, "cannot go from ready to dead", Make.State("n1", "ready", "dead"));
+        AssertRejected(ReplyCodes.Conflict, "cannot change from ready to dead", Make.State("n1", "ready", "dead"));
         AssertRejected(ReplyCodes.Invalid, "dismissing", Make.State("n1", "ready", "decommissioned"));
         AssertRejected(ReplyCodes.Invalid, "must be states", Make.State("n1", "ready", "happy"));
         Ok(records.Apply(Make.State("n1", "ready", "maintenance")));

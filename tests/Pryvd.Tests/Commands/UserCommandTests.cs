@@ -39,7 +39,7 @@ public sealed class UserCommandTests
     [Fact]
     public void No_user_is_added_without_a_candidate_instance_or_a_valid_home()
     {
-        Assert.Contains("takes new users", _records.Apply(Add([], "ana")).Message, StringComparison.Ordinal);
+        Assert.Contains("accepts new users", _records.Apply(Add([], "ana")).Message, StringComparison.Ordinal);
         Assert.Equal("not_found", _records.Apply(Add("ana=3")).Code);
         Assert.Equal("not_found", _records.Apply(Add([-1], "ana")).Code);
         Assert.Equal("invalid", _records.Apply(Add("a/b=0")).Code);

@@ -14,9 +14,9 @@ public sealed class VarCommandTests
     public VarCommandTests() => records.Apply(Make.Bootstrap());
 
     [Theory]
-    [InlineData("rack/1", "k", "1", "is no scope")]
-    [InlineData("cluster", "a b", "1", "is no key")]
-    [InlineData("cluster", "", "1", "is no key")]
+    [InlineData("rack/1", "k", "1", "is not a valid scope")]
+    [InlineData("cluster", "a b", "1", "is not a valid key")]
+    [InlineData("cluster", "", "1", "is not a valid key")]
     [InlineData("cluster", "k", "", "not valid JSON")]
     [InlineData("cluster", "k", "{", "not valid JSON")]
     [InlineData("cluster", "k", "1 2", "not valid JSON")]

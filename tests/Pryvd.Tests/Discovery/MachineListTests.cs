@@ -54,7 +54,7 @@ public sealed class MachineListTests
     [Theory]
     [InlineData("n1 10.0.0.1 ssd\nn2", "line 1 has 'ssd'")]
     [InlineData("n1 10.0.0.1 =x\nn2", "line 1 has '=x'")]
-    [InlineData("n2\nn/1", "line 2: 'n/1' is no name")]
+    [InlineData("n2\nn/1", "line 2: 'n/1' is not a valid machine name")]
     [InlineData("n2\nn2 10.0.0.9", "n2 is listed twice")]
     [InlineData("""["n2", {"address": "10.0.0.1"}]""", "entry 2 is not a valid machine")]
     [InlineData("""["n2", {"name": "n1", "tags": {"a": {}}}]""", "entry 2 is not a valid machine")]

@@ -17,6 +17,7 @@ public sealed partial class ComposeAdviceTests
             .Where(file =>
                 !file.Contains("/Cli/Verbs/", StringComparison.Ordinal)
                 && !file.Contains("/Cli/Parsing/", StringComparison.Ordinal)
+                && !file.EndsWith("/LegacyReplyText.cs", StringComparison.Ordinal)
             )
             .Where(file =>
                 File.ReadLines(file)

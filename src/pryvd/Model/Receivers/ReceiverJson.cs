@@ -30,7 +30,7 @@ public static class ReceiverJson
         catch (InvalidOperationException)
         {
             // JSON can encode a lone surrogate, which is not valid Unicode text.
-            return "has a text that is not valid Unicode";
+            return "contains a string that is not valid Unicode";
         }
     }
 
@@ -169,7 +169,7 @@ public static class ReceiverJson
 
         if (ReadStrings(value, "kinds").FirstOrDefault(kind => !NoticeKinds.AllNames.Contains(kind)) is { } unknown)
         {
-            return $"has the kind '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", NoticeKinds.AllNames)}";
+            return $"has the kind '{Clip.To(unknown, 32)}', which is not one of {string.Join(", ", NoticeKinds.AllNames)}";
         }
 
         return null;
