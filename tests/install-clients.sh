@@ -22,6 +22,8 @@ command -v runc >/dev/null || packages="$packages runc"
 [ -x /bin/busybox ] && ! ldd /bin/busybox >/dev/null 2>&1 || packages="$packages busybox-static"
 command -v restic >/dev/null || packages="$packages restic"
 command -v rsync >/dev/null || packages="$packages rsync"
+command -v mkfs.btrfs >/dev/null || packages="$packages btrfs-progs"
+command -v mkfs.xfs >/dev/null || packages="$packages xfsprogs"
 command -v chromium >/dev/null || packages="$packages chromium"
 command -v npm >/dev/null || packages="$packages nodejs npm"
 

@@ -2,10 +2,17 @@ using Pryvd;
 using Pryvd.Cli;
 using Pryvd.Guard;
 using Pryvd.Membership;
+using Pryvd.Operations.Work;
 
 if (!OperatingSystem.IsLinux())
 {
     return await CommandLine.Run(args, entryPoints: null);
+}
+
+// This process starts for every standby round, so it skips the CLI parser.
+if (args is [SnapshotProcess.Verb, .. var arguments])
+{
+    return await SnapshotProcess.RunAsync(arguments);
 }
 
 // To keep the guard process small, nothing else is loaded into it, not even the CLI parser.

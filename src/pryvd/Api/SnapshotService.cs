@@ -9,7 +9,7 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>Streams consistent snapshots of the replicated state.</summary>
-internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snapshots.SnapshotsBase
+internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Pryv.V1.Snapshots.SnapshotsBase
 {
     private const int ChunkBytes = 256 << 10;
 

@@ -21,7 +21,7 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
         var isSparse = ResticOutput.WritesSparse(await new Restic(repository).QueryAsync(["version"], cancel));
         var size = (isSparse ? await RecordedSizeAsync(copy, cancel) : null) ?? await FullSizeAsync(copy, cancel);
         DirectoryTree.Delete(target);
-        Directory.CreateDirectory(target, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Subvolumes.CreateFolder(target);
         var free = new DriveInfo(target).AvailableFreeSpace;
         try
         {

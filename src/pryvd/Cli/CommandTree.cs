@@ -239,6 +239,7 @@ internal static class CommandTree
             NodeRoll.Create(globals),
             NodePlan.Create(globals),
             NodeTag.Create(globals),
+            globals.HasDaemon ? NodeUseBtrfs.Create(globals) : Verb.LinuxOnly(NodeUseBtrfs.Name),
             NodeWatch.Create(globals)
         );
 

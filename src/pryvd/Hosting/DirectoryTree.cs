@@ -26,7 +26,14 @@ internal static class DirectoryTree
         }
 
         MountTable.RequireNoMount(folder);
-        Run(["rm", "-rf", "--one-file-system", "--", folder], $"{folder} could not be deleted");
+        if (Subvolumes.TryDelete(folder))
+        {
+            return;
+        }
+
+        // Each Btrfs subvolume has its own device number, so rm would take it for another file system.
+        string[] options = FileSystem.KindOf(folder) == FileSystemKind.Btrfs ? ["-rf"] : ["-rf", "--one-file-system"];
+        Run(["rm", .. options, "--", folder], $"{folder} could not be deleted");
     }
 
     /// <summary>

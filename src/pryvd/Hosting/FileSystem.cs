@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Microsoft.Win32.SafeHandles;
 using Pryvd.Model;
 
 namespace Pryvd.Hosting;
@@ -39,6 +40,31 @@ internal static class FileSystem
         );
 
         long Number(int offset) => MemoryMarshal.Read<long>(record.AsSpan(offset));
+    }
+
+    /// <summary>Returns <see cref="FileSystemKind.Other"/> if the folder cannot be opened.</summary>
+    public static FileSystemKind KindOf(string folder)
+    {
+        using var handle = Libc.Open(folder, Libc.PathOnly | Libc.CloseOnExec);
+        return KindOf(handle);
+    }
+
+    public static FileSystemKind KindOf(SafeFileHandle file)
+    {
+        var record = new byte[2 * RecordBytes];
+        if (file.IsInvalid || Libc.Statfs(file, record) != 0)
+        {
+            return FileSystemKind.Other;
+        }
+
+        // The magic numbers are from linux/magic.h.
+        return MemoryMarshal.Read<uint>(record) switch
+        {
+            0x9123683e => FileSystemKind.Btrfs,
+            0x58465342 => FileSystemKind.Xfs,
+            0x01021994 or 0x858458f6 => FileSystemKind.Memory,
+            _ => FileSystemKind.Other,
+        };
     }
 
     /// <summary>Returns an explanation if the path is on a read-only mount, otherwise null.</summary>
@@ -83,4 +109,15 @@ internal static class FileSystem
 
     /// <param name="Point">The mount point.</param>
     internal sealed record Mount(string Point, bool IsReadOnly, bool IsNoExec);
+}
+
+/// <summary>The file systems that snapshots treat specially.</summary>
+internal enum FileSystemKind
+{
+    Other,
+    Btrfs,
+    Xfs,
+
+    /// <summary>tmpfs or ramfs.</summary>
+    Memory,
 }

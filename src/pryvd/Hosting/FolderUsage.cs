@@ -20,11 +20,13 @@ internal sealed record FolderUsage(long Bytes, long LastWriteMs)
             return null;
         }
 
+        // Each Btrfs subvolume has its own device number, so find would take it for another file system.
+        var entersSubvolumes = FileSystem.KindOf(folder) == FileSystemKind.Btrfs && MountTable.Read().FindIn(folder) is null;
         string[] arguments =
         [
             "-H",
             folder,
-            "-xdev",
+            .. entersSubvolumes ? Array.Empty<string>() : ["-xdev"],
             "-ignore_readdir_race",
             "!",
             "-name",

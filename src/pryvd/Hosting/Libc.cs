@@ -105,6 +105,13 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "statvfs", SetLastError = true)]
     public static extern int Statvfs([MarshalAs(UnmanagedType.LPUTF8Str)] string path, [Out] byte[] record);
 
+    /// <summary>Reads a struct statfs, which starts with the type of the file system.</summary>
+    [DllImport(Library, EntryPoint = "fstatfs", SetLastError = true)]
+    public static extern int Statfs(SafeFileHandle file, [Out] byte[] record);
+
+    [DllImport(Library, EntryPoint = "ioctl", SetLastError = true)]
+    public static extern int Ioctl(SafeFileHandle file, nuint request, [In, Out] byte[] argument);
+
     /// <summary>Returns the error message of the last failed call, for example "Permission denied".</summary>
     public static string LastError() => Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
 }

@@ -48,6 +48,13 @@ internal sealed partial class MountTable
         return Array.Find(parent.Points, point => point == real || point.StartsWith($"{real}/", StringComparison.Ordinal));
     }
 
+    /// <summary>Returns the absolute path without symbolic links.</summary>
+    public static string RealPath(string path)
+    {
+        var linksLeft = MaxLinks;
+        return Resolve(Path.GetFullPath(path), ref linksLeft);
+    }
+
     private Parent ParentOf(string path)
     {
         var folder = Path.GetDirectoryName(path) ?? "/";

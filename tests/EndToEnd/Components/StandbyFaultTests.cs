@@ -42,17 +42,20 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private enum Step
     {
         Paused,
-        Listed,
+        Started,
         Copied,
         Resumed,
     }
 
     [LabFact("rsync")]
     [Trait("requirement", "S8")]
-    public async Task S8_whichever_process_dies_in_a_round_the_standby_opens_and_has_all_writes_before_its_snapshot()
+    public Task S8_whichever_process_dies_in_a_round_the_standby_opens_and_has_all_writes_before_its_snapshot() =>
+        InjectFaultsAsync(Habitat.Plain, Habitat.Plain);
+
+    private async Task InjectFaultsAsync(Habitat one, Habitat two, Habitat? three = null)
     {
         var (first, count) = (Number("STANDBY_SEED", defaultValue: 0), Number("STANDBY_SEEDS", defaultValue: FaultsInCi));
-        await SetUpAsync();
+        await SetUpAsync(one, two, three ?? Habitat.Plain);
         for (var seed = first; seed < first + count; seed++)
         {
             // Seven and four are coprime, so 28 consecutive seeds cover every victim at every step.
@@ -70,16 +73,16 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             ? number
             : defaultValue;
 
-    private async Task SetUpAsync()
+    private async Task SetUpAsync(Habitat one, Habitat two, Habitat three)
     {
         if (IsShort)
         {
-            await Nodes.FormOneAsync();
-            (await (await Nodes.StartAsync()).JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]))).Ok();
+            await Task.WhenAll(Nodes.Add(habitat: one).StartAsync(), Nodes.Add(habitat: two).StartAsync());
+            (await Nodes[1].JoinAsync(Nodes[0], await Nodes.InitAsync())).Ok();
         }
         else
         {
-            await Nodes.FormThreeAsync();
+            await Nodes.FormAsync(one, two, three);
         }
 
         (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=3000")).Ok();
@@ -166,8 +169,8 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             new DirectoryInfo(pair.Folder).EnumerateFiles(pattern).Any(file => file.LastWriteTimeUtc > began);
         await ReachAsync(step, () => step switch
             {
-                Step.Listed => IsNew("work/now"),
-                Step.Copied => IsNew("*.touched"),
+                Step.Started => IsNew("work/lock"),
+                Step.Copied => IsNew("work/*.ahead"),
                 _ => IsPaused(),
             });
         if (step == Step.Resumed)

@@ -81,7 +81,7 @@ public sealed class TestNode : IAsyncDisposable
 
     internal Events.EventsClient Events => new(Channel);
 
-    internal Snapshots.SnapshotsClient Snapshots => new(Channel);
+    internal Pryv.V1.Snapshots.SnapshotsClient Snapshots => new(Channel);
 
     /// <summary>Starts a node that is not in any cluster.</summary>
     internal static async Task<TestNode> StartAsync(

@@ -24,6 +24,12 @@ public sealed record AgentPaths(string Data)
 
     public string Homes => $"{Data}/homes";
 
+    /// <summary>
+    /// Holds the last snapshots of homes, which share their blocks and serve only to find the next changes. No component can have
+    /// this name.
+    /// </summary>
+    public string SnapshotReferences => $"{Homes}/.snapshots";
+
     public string Scratches => $"{Data}/scratch";
 
     /// <summary>Staging area for backups and restores of users' data, with one folder per job.</summary>

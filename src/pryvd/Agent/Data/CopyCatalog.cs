@@ -70,7 +70,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     }
 
     public static IEnumerable<string> ComponentFolders(AgentPaths paths) =>
-        Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) != "lost+found");
+        Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) != "lost+found" && folder != paths.SnapshotReferences);
 
     /// <summary>Lists all copies of instance data on this node, without their sizes.</summary>
     /// <exception cref="IOException">The <c>homes</c> folder cannot be read.</exception>

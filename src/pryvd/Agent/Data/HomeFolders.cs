@@ -335,7 +335,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         var retired = CopyStore.PutAside(folder);
         DurableFile.CreateFolder(paths.Homes);
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
-        DurableFile.CreateFolder(folder);
+        Subvolumes.CreateFolder(folder);
         HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());
         return retired is null
             ? null

@@ -85,6 +85,9 @@ internal sealed partial record StandbyFolder(string Path)
     /// </summary>
     public string TouchedOf(string name) => $"{Path}/{name}.touched";
 
+    /// <summary>Path of the manifest that describes the files of a tree and the hashes of their blocks.</summary>
+    public string ManifestOf(string name) => $"{Work}/{name}.manifest";
+
     /// <summary>The directory tree that the next sync round updates.</summary>
     public string Next
     {
@@ -114,6 +117,7 @@ internal sealed partial record StandbyFolder(string Path)
         {
             File.Delete(FilesOf(spare));
             File.Delete(TouchedOf(spare));
+            File.Delete(ManifestOf(spare));
             CopyStore.Delete(TreeOf(spare));
         }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Backup.Snapshots;
 

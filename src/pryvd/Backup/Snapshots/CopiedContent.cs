@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Runtime.ExceptionServices;
 using Microsoft.Win32.SafeHandles;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Backup.Snapshots;
 

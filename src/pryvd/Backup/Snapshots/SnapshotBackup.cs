@@ -34,7 +34,7 @@ internal sealed class SnapshotBackup(
         {
             try
             {
-                if (await TryOnceAsync(cancel) is { } outcome)
+                if ((await TrySubvolumeAsync(cancel) ?? await TryOnceAsync(cancel)) is { } outcome)
                 {
                     return outcome;
                 }
@@ -48,6 +48,49 @@ internal sealed class SnapshotBackup(
         return (null, "files that had been unchanged for a long time were modified during the backup");
     }
 
+    /// <summary>Backs up a Btrfs snapshot, which takes neither time nor space.</summary>
+    /// <returns>Null if there is no such snapshot.</returns>
+    private async Task<(string? Saved, string Why)?> TrySubvolumeAsync(CancellationToken cancel)
+    {
+        if (!Subvolumes.CanSnapshot(home))
+        {
+            return null;
+        }
+
+        var (copy, isTaken) = ($"{task.Beside}/home", false);
+        try
+        {
+            CreateFolder();
+            DurableFile.FlushAll(home);
+            var why = await freeze(stop => Task.Run(() => isTaken = Subvolumes.TrySnapshot(home, copy), stop), cancel);
+            if (why is not null || !isTaken)
+            {
+                return null;
+            }
+
+            // The snapshot has the inodes and change times of the home, so restic's own comparison finds the changed files. The
+            // record describes a backup of copied files, which will no longer be the latest.
+            if (File.Exists(task.Before))
+            {
+                DurableFile.Delete(task.Before);
+            }
+
+            var tagged = task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] };
+            return ((await writer.RunAsync(tagged, copy, parentId: null, cancel)).Summary, "");
+        }
+        finally
+        {
+            DirectoryTree.Delete(copy);
+            DirectoryTree.Delete(task.Beside);
+        }
+    }
+
+    private void CreateFolder()
+    {
+        DirectoryTree.Delete(task.Beside);
+        Directory.CreateDirectory(task.Beside, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+    }
+
     /// <summary>Makes one attempt to create and back up a snapshot.</summary>
     /// <returns>Null if the instance modified a file that was hard-linked into the snapshot. The next attempt copies the file
     /// instead.</returns>
@@ -58,8 +101,7 @@ internal sealed class SnapshotBackup(
         IReadOnlySet<ulong> files;
         try
         {
-            DirectoryTree.Delete(task.Beside);
-            Directory.CreateDirectory(task.Beside, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            CreateFolder();
             Directory.CreateDirectory(copy);
             var before = LastBackupRecord.Read(task.Before);
             var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended)

@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Backup.Snapshots;
 

@@ -81,7 +81,7 @@ internal sealed class Connection : IDisposable
 
     public RaftApi.RaftClient Raft => new(_channel);
 
-    public Snapshots.SnapshotsClient Snapshots => new(_channel);
+    public Pryv.V1.Snapshots.SnapshotsClient Snapshots => new(_channel);
 
     public Components.ComponentsClient Components => new(_channel);
 

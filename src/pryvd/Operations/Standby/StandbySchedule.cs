@@ -22,7 +22,7 @@ public static class StandbySchedule
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
     /// <summary>The longest time for which the guard pauses an instance.</summary>
-    private static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Whether a scheduled standby refresh may start. Refreshes continue during long job steps, so that the standby stays recent.

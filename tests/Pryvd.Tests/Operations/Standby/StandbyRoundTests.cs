@@ -318,7 +318,8 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Simulates the source node without a network. While the program is paused, it copies the home for later comparison.
+    /// Simulates a source node that runs 0.4, without a network. While the program is paused, it copies the home for later
+    /// comparison.
     /// </summary>
     private sealed class PausableSource(IDriver driver, HomeSourceCommands home, int pid, string snapshotPrefix, Random? random)
         : IHomeSource
@@ -337,6 +338,12 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
         public async Task<SourceResult> ConnectAsync(string what, Stream up, Stream down, CancellationToken cancel)
         {
+            if (what == StandbyStream.Snapshot)
+            {
+                await down.DisposeAsync();
+                return new SourceResult(new RpcException(new Status(StatusCode.Unimplemented, "")), null);
+            }
+
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             if (random?.Next(BreakOneIn) == 0)
             {

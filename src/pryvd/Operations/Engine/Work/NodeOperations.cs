@@ -50,6 +50,7 @@ internal static class NodeOperations
                 FailurePolicy.LogAndRetryAll
             ),
             faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(SourceStates.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(OwnedImages.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new RemovedUserCleanup(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),

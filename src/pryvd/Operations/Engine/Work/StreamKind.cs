@@ -21,6 +21,7 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
 
     public static readonly IReadOnlyList<StreamKind> All =
     [
+        HomeStream.Snapshot,
         HomeStream.Kind,
         HomeStream.Files,
         HomeStream.Size,

@@ -168,7 +168,7 @@ internal sealed class WorkRunner(
 }
 
 /// <summary>Work for a job cannot be done on this node in its current state. The message gives the reason.</summary>
-internal sealed class WorkException(string message) : Exception(message)
+internal class WorkException(string message) : Exception(message)
 {
     /// <summary>True if it is unknown whether the work was carried out.</summary>
     public bool IsLost { get; init; }

@@ -51,15 +51,27 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
 
     private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
 
+    /// <summary>The manifest of the destination folder. A copy through snapshots uses it instead of the lists.</summary>
+    public string Manifest => $"{lists}/manifest";
+
+    /// <summary>Creates the folder for the lists.</summary>
+    public void CreateFolder() => Directory.CreateDirectory(lists, OwnerOnly);
+
     /// <summary>Fills the destination folder from this node's standby of the same instance, if a standby exists.</summary>
     /// <param name="requireFreeSpace">Called before any disk space is used.</param>
     /// <exception cref="WorkException">There is not enough free space, or the standby cannot be copied.</exception>
     public async Task SeedAsync(StandbyFolder standby, Func<Task> requireFreeSpace, CancellationToken cancel)
     {
-        Directory.CreateDirectory(lists, OwnerOnly);
+        CreateFolder();
         var checkedByRounds = StandbyChangeTracker.CheckedList(standby, standby.Next);
+        var manifest = standby.ManifestOf(standby.Next);
         if (standby.TryMoveOutSpare(folder, PreviousList))
         {
+            if (File.Exists(manifest))
+            {
+                File.Move(manifest, Manifest, overwrite: true);
+            }
+
             if (File.Exists(checkedByRounds))
             {
                 File.Move(checkedByRounds, Checked, overwrite: true);
@@ -89,7 +101,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     /// <exception cref="WorkException">The changed files could not be determined.</exception>
     public async Task MarkChangedAsync(bool all, bool isLive, TimeSpan retryTimeout, CancellationToken cancel)
     {
-        Directory.CreateDirectory(lists, OwnerOnly);
+        CreateFolder();
         var end = await source.ReadAsync(HomeCopy.Files, () => File.Create(CurrentList), retryTimeout, cancel);
         if (end.ExitCode != 0 && !isLive)
         {
@@ -128,7 +140,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     /// <summary>Makes the next check read all files again.</summary>
     public void ForgetChecks()
     {
-        Directory.CreateDirectory(lists, OwnerOnly);
+        CreateFolder();
         File.Delete(Checked);
     }
 

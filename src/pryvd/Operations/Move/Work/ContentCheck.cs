@@ -2,7 +2,7 @@ using System.Text;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
-using Pryvd.Backup.Snapshots;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
@@ -96,7 +96,7 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
             }
 
             var names = path.Split('/');
-            using var file = HotSource.Open(root, names);
+            using var file = root.OpenBelow(names);
             if (file is null)
             {
                 result = result with { Missing = result.Missing + 1 };

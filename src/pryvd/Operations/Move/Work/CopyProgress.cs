@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Pryvd.Guard.Output;
+using Pryvd.Model;
 
 namespace Pryvd.Operations.Work;
 
@@ -53,6 +54,23 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
         _reportedAt = clock.GetTimestamp();
     }
 
+    /// <summary>Reports how much has been copied, unless the last line is recent.</summary>
+    /// <param name="expectedBytes">The estimated total, or 0 if it is unknown.</param>
+    public void ReportCopied(long bytes, long expectedBytes, TimeSpan elapsed)
+    {
+        var percent = expectedBytes > 0 ? (int)Math.Min(99, bytes * 100 / expectedBytes) : 0;
+        if (elapsed < MinInterval || !IsDue(percent))
+        {
+            return;
+        }
+
+        var rate = bytes / elapsed.TotalSeconds;
+        var copied = $"{Quantities.FormatApproximateSize(bytes)}, {Quantities.FormatApproximateSize((long)rate)}/s";
+        var left = TimeSpan.FromSeconds(Math.Ceiling(Math.Max(0, expectedBytes - bytes) / Math.Max(1, rate)));
+        _reportedPercent = percent;
+        Report(percent > 0 ? $"{percent} %, {copied}, {JobMessages.Time(left)} left" : copied);
+    }
+
     public void Dispose() => _log.Dispose();
 
     /// <summary>Converts a line of rsync's output into a progress line. Returns null if it contains no progress.</summary>
@@ -64,13 +82,15 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
             )
             : null;
 
+    private bool IsDue(int percent)
+    {
+        var elapsed = clock.GetElapsedTime(_reportedAt);
+        return elapsed >= MaxInterval || (elapsed >= MinInterval && percent != _reportedPercent);
+    }
+
     private void HandleLine(string line)
     {
-        if (
-            ParseLine(line) is { Percent: > 0 } now
-            && clock.GetElapsedTime(_reportedAt) is var elapsed
-            && (elapsed >= MaxInterval || (elapsed >= MinInterval && now.Percent != _reportedPercent))
-        )
+        if (ParseLine(line) is { Percent: > 0 } now && IsDue(now.Percent))
         {
             _reportedPercent = now.Percent;
             Report(now.Text);

@@ -17,8 +17,9 @@ internal static class CopySpaceCheck
     /// <param name="source">The node that has the home.</param>
     /// <param name="folder">Any folder on the destination disk.</param>
     /// <param name="copies">The number of copies that must fit.</param>
+    /// <returns>The size of the copies.</returns>
     /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
-    public static async Task RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
+    public static async Task<long> RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
     {
         var (needed, free) = (copies * await SizeAsync(source, cancel), new DriveInfo(folder).AvailableFreeSpace - ReservedBytes);
         if (needed > free)
@@ -30,6 +31,8 @@ internal static class CopySpaceCheck
                 )
             );
         }
+
+        return needed;
     }
 
     private static async Task<long> SizeAsync(SourceReader source, CancellationToken cancel)

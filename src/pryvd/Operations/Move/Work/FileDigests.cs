@@ -5,7 +5,7 @@ using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Pryvd.Backup.Snapshots;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
@@ -55,7 +55,7 @@ internal static class FileDigests
                 continue;
             }
 
-            using var file = HotSource.Open(root, path.Split('/'));
+            using var file = root.OpenBelow(path.Split('/'));
             if (file is null || !IsAsListed(file))
             {
                 continue;

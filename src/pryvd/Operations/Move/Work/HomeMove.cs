@@ -45,13 +45,20 @@ internal sealed class HomeMove(AgentContext context)
             sourceReader
         );
         var rounds = new CopyRounds(new CopyPass(context.Driver, copy, progress, home), files);
+        var snapshots = new SnapshotRounds(context.Driver, home, folder, files.Manifest, progress);
+        files.CreateFolder();
         if (request.Work.Command == MoveJob.FinalPass)
         {
-            await rounds.CopyFinalAsync(cancel);
+            if (!await snapshots.TryCopyFinalAsync(cancel))
+            {
+                await rounds.CopyFinalAsync(cancel);
+            }
+
             await Task.Run(() => OwnershipMapper.Remap(folder, assignment), cancel);
         }
         else
         {
+            var size = 0L;
             if (!Directory.Exists(folder))
             {
                 var acquiring = context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
@@ -63,13 +70,23 @@ internal sealed class HomeMove(AgentContext context)
                 using var instanceLock = await acquiring;
                 await files.SeedAsync(
                     new StandbyFolder(self.Paths.Standby(instance)),
-                    () => CopySpaceCheck.RequireAsync(sourceReader, self.Paths.Homes, copies: 1, cancel),
+                    async () => size = await CopySpaceCheck.RequireAsync(sourceReader, self.Paths.Homes, copies: 1, cancel),
                     cancel
                 );
             }
 
-            DurableFile.CreateFolder(folder);
-            await rounds.CopyLiveAsync(verify: job.Get(MoveJob.Verify), cancel);
+            var expectedBytes = Directory.Exists(folder) ? 0 : size;
+            Subvolumes.CreateFolder(folder);
+            if (job.Get(MoveJob.Verify))
+            {
+                File.Delete(files.Manifest);
+            }
+
+            if (!await snapshots.TryCopyLiveAsync(expectedBytes, cancel))
+            {
+                await rounds.CopyLiveAsync(verify: job.Get(MoveJob.Verify), cancel);
+            }
+
             await PrepareAsync(assignment, cancel);
         }
 

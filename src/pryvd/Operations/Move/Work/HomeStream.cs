@@ -12,7 +12,12 @@ internal static class HomeStream
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
-    /// <summary>The stream that transfers the file contents with rsync.</summary>
+    /// <summary>Sends the changes of the home since the previous pass.</summary>
+    public static readonly StreamKind Snapshot = new(SnapshotRounds.Stream, (request, cancel) =>
+        WhenStoppedAsync(request, home => SendSnapshot(request, home.Folder), cancel)
+    );
+
+    /// <summary>The stream that transfers the file contents with rsync, to a node that runs 0.4.</summary>
     public static readonly StreamKind Kind = new(HomeCopy.Module, (request, cancel) =>
         WhenStoppedAsync(
             request,
@@ -37,6 +42,13 @@ internal static class HomeStream
         _ = Rsync.Find(request.Context.Self.Name);
         return Task.Run(() => HomeOf(request).Size(), cancel);
     });
+
+    private static BoundedCommand SendSnapshot(StreamRequest request, string home)
+    {
+        var job = request.Job;
+        var state = SourceStates.CreateForMove(request.Context.Self.Paths, MoveJob.InstanceOf(job), job.Id, job.Get(MoveJob.Verify));
+        return SnapshotProcess.Own.SendForMove(home, state, MoveJob.IsFinalPass(job), job.Get(MoveJob.Limit) ?? 0);
+    }
 
     /// <summary>
     /// Builds the stream's command. For the final pass, first waits for the instance to stop, because the target node sends its

@@ -88,7 +88,7 @@ internal sealed class CopyFetch(AgentContext parts)
         if (!Directory.Exists(closed))
         {
             await CopySpaceCheck.RequireAsync(new SourceReader(source, progress), paths.Homes, copies: 1, cancel);
-            DurableFile.CreateFolder(closed);
+            Subvolumes.CreateFolder(closed);
         }
 
         var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), closed), progress, source);

@@ -72,7 +72,7 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         var (_, restored, previous) = Folders(assignment, job);
         if (!Directory.Exists(previous))
         {
-            DurableFile.CreateFolder(restored);
+            Subvolumes.CreateFolder(restored);
         }
 
         Exchange(assignment, job, now, isEmpty: true);

@@ -4,7 +4,7 @@ using System.IO.Pipelines;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Pryvd.Backup.Snapshots;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
@@ -143,7 +143,7 @@ internal sealed class HotFiles : IAsyncDisposable
                 await _from.ReadExactlyAsync(header.AsMemory(sizeof(int)), cancel);
                 if (!open.TryGetValue(number, out var file))
                 {
-                    open[number] = file = HotSource.Open(root, _names[number].Split('/'), forWriting: true);
+                    open[number] = file = root.OpenBelow(_names[number].Split('/'), forWriting: true);
                 }
 
                 await ApplyRecordAsync(
@@ -179,7 +179,7 @@ internal sealed class HotFiles : IAsyncDisposable
         var (found, bytes) = (new List<string>(), 0L);
         foreach (var name in names)
         {
-            using var file = HotSource.Open(root, name.Split('/'));
+            using var file = root.OpenBelow(name.Split('/'));
             if (file is not null && DiskFolder.StatHandle(file) is { IsFile: true, Links: 1 } stat && stat.Length >= minFileBytes)
             {
                 found.Add(name);
@@ -195,7 +195,7 @@ internal sealed class HotFiles : IAsyncDisposable
         using var root = DiskFolder.Open(_tree);
         foreach (var name in _names)
         {
-            using var file = HotSource.Open(root, name.Split('/')) ?? throw new IOException($"{name} no longer exists.");
+            using var file = root.OpenBelow(name.Split('/')) ?? throw new IOException($"{name} no longer exists.");
             var hashes = await Task.Run(() => FileBlocks.Hash(file, cancel), cancel);
             var path = Encoding.Latin1.GetBytes(name);
             await _to.WriteAsync(

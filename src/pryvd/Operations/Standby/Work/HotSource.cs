@@ -1,6 +1,5 @@
 using System.Text;
-using Microsoft.Win32.SafeHandles;
-using Pryvd.Backup.Snapshots;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
@@ -101,7 +100,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         CancellationToken cancel
     )
     {
-        using var file = Open(root, copy.Path.Split('/'));
+        using var file = root.OpenBelow(copy.Path.Split('/'));
         if (file is null || DiskFolder.StatHandle(file) is not { IsFile: true, Links: 1 } stat)
         {
             return copy.Known;
@@ -130,30 +129,5 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         writer.Write(0);
         writer.Write(stat.Written);
         return hashes;
-    }
-
-    /// <summary>Opens a file below a folder. Neither a link nor '..' can lead outside the folder.</summary>
-    /// <param name="names">The path segments, ending with the file name.</param>
-    /// <param name="forWriting">Whether to open the file for writing as well.</param>
-    /// <returns>Null if there is no such file.</returns>
-    public static SafeFileHandle? Open(DiskFolder folder, ReadOnlySpan<string> names, bool forWriting = false)
-    {
-        if (names[0] is "" or "." or "..")
-        {
-            return names.Length > 1 && names[0] == "." ? Open(folder, names[1..], forWriting) : null;
-        }
-
-        if (names.Length == 1)
-        {
-            if (folder.Stat(names[0]) is not { IsFile: true })
-            {
-                return null;
-            }
-
-            return forWriting ? folder.Write(names[0], isNew: false) : folder.Read(names[0]);
-        }
-
-        using var inner = folder.OpenFolder(names[0]);
-        return inner is null ? null : Open(inner, names[1..], forWriting);
     }
 }

@@ -2,6 +2,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
@@ -19,14 +20,44 @@ internal static class LocalCopy
     /// <param name="driver">Runs the command. If null, the command runs as a child of this daemon.</param>
     /// <param name="to">The destination, which must not exist yet.</param>
     /// <exception cref="WorkException">Copying failed, or there is not enough free space.</exception>
-    public static async Task CopyAsync(IDriver? driver, string from, string to, CancellationToken cancel)
+    public static Task CopyAsync(IDriver? driver, string from, string to, CancellationToken cancel) =>
+        CopyAsync(driver, from, to, "--reflink=auto", cancel);
+
+    /// <summary>Makes a writable copy that shares all blocks with a folder that nothing writes to.</summary>
+    /// <param name="driver">Runs the command. If null, the command runs as a child of this daemon.</param>
+    /// <param name="to">The destination, which must not exist yet.</param>
+    /// <returns>False if the file system cannot share the blocks or is full. Nothing is left at the destination then.</returns>
+    public static async Task<bool> TryShareAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
+        if (!Reflinks.AreSupported(Path.GetDirectoryName(to)!))
+        {
+            return false;
+        }
+
+        try
+        {
+            await CopyAsync(driver, from, to, "--reflink=always", cancel);
+            return true;
+        }
+        catch (WorkException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task CopyAsync(IDriver? driver, string from, string to, string reflink, CancellationToken cancel)
+    {
+        if (await Task.Run(() => Subvolumes.TrySnapshot(from, to), cancel))
+        {
+            return;
+        }
+
         using var freeSpace = new FreeSpaceGuard(Path.GetDirectoryName(to)!, cancel);
         var isComplete = false;
         try
         {
             var command = new BoundedCommand(
-                ["/bin/cp", "-a", "--reflink=auto", "--", from, to],
+                ["/bin/cp", "-a", reflink, "--", from, to],
                 new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C" },
                 "/"
             )

@@ -1,16 +1,11 @@
-using System.Diagnostics;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>
-/// Performs one standby refresh. The instance's data is copied into a standby directory tree, first while the instance runs and
-/// then during a short pause. Changes are detected by each file's change time (ctime), which programs cannot set.
-/// </summary>
+/// <summary>Performs one standby refresh: receives a snapshot of the instance's data and records it as the standby.</summary>
 /// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
 /// <param name="source">The node that stores the instance's data.</param>
 /// <param name="clock">Returns the cluster time in milliseconds.</param>
@@ -24,33 +19,6 @@ internal sealed class StandbyRound(
     TimeSpan pauseLimit
 )
 {
-    /// <summary>
-    /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="TargetPassTime"/>, so
-    /// that little is left for the pause.
-    /// </summary>
-    private const int MaxLivePasses = 6;
-
-    /// <summary>Maximum number of attempts to snapshot a data folder with many files without pausing the instance.</summary>
-    private const int MaxIdleAttempts = 3;
-
-    private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
-
-    /// <summary>
-    /// How long a lost connection is retried. The timeout is short because the next standby refresh retries anyway.
-    /// </summary>
-    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
-
-    /// <summary>
-    /// An rsync pass that sends nothing for this long is restarted. Rsync can hang if a file is replaced by a named pipe that has
-    /// no writer.
-    /// </summary>
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
-
-    /// <summary>Extra time for the other node to report its result.</summary>
-    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
-
-    private readonly StandbyChangeTracker _files = new(driver, folder, source);
-
     public Action<string> ReportWarning { get; init; } = _ => { };
 
     /// <summary>Whether to write a new standby tree and mark it complete even if no files have changed.</summary>
@@ -62,12 +30,12 @@ internal sealed class StandbyRound(
     /// </summary>
     public DataHistory History { get; init; } = DataHistory.None;
 
-    /// <summary>Minimum size in bytes of a file that counts as large.</summary>
+    public SnapshotProcess Process { get; init; } = SnapshotProcess.Own;
+
+    /// <inheritdoc cref="RsyncRound.MinHotFileBytes"/>
     public long MinHotFileBytes { get; init; } = HotFiles.MinFileBytes;
 
-    /// <summary>
-    /// File list size in bytes from which a data folder counts as having many files. The default is about 50,000 files.
-    /// </summary>
+    /// <inheritdoc cref="RsyncRound.LargeListBytes"/>
     public long LargeListBytes { get; init; } = 4 << 20;
 
     /// <summary>Refreshes the standby.</summary>
@@ -77,158 +45,44 @@ internal sealed class StandbyRound(
     public async Task<CompleteCopy> RunAsync(CancellationToken cancel)
     {
         await Task.Run(folder.Create, cancel);
-        var startedAt = clock();
-        await _files.ListAsync(cancel);
-        if (!IsForced && folder.Complete is { } complete && _files.MatchesTree(complete.Tree))
-        {
-            // No files have changed, so only advance the standby's snapshot time to the start of the listing.
-            return Record(complete with { MomentMs = startedAt, HeldMs = 0 });
-        }
-
-        if (
-            await Task.Run(
-                () =>
-                    folder.MoveReplacedAside(
-                        DateTimeOffset.FromUnixTimeMilliseconds(startedAt + CopyPolicy.DefaultRetentionMs),
-                        CopySpaceCheck.HasSpaceForCopy
-                    ),
-                cancel
-            ) is
-            { } aside
-        )
+        var until = DateTimeOffset.FromUnixTimeMilliseconds(clock() + CopyPolicy.DefaultRetentionMs);
+        if (await Task.Run(() => folder.MoveReplacedAside(until, CopySpaceCheck.HasSpaceForCopy), cancel) is { } aside)
         {
             ReportWarning($"the instance's data was replaced; the previous content of its standby is kept in {aside} for a day");
         }
 
         var tree = folder.Next;
-        return await new StandbySpace(folder, source).RunAsync(tree, () => UpdateAsync(tree, cancel), cancel);
+        var complete = await new StandbySpace(folder, source).RunAsync(tree, () => UpdateAsync(tree, cancel), cancel);
+        var stamped = complete with { Lineage = History.Lineage, Term = History.StandbyTerm };
+        folder.MarkComplete(stamped);
+        return stamped;
     }
 
     private async Task<CompleteCopy> UpdateAsync(string tree, CancellationToken cancel)
     {
-        await _files.PrepareAsync(tree, cancel);
-        await CopyAsync(tree, cancel);
-        return await TryIdleSnapshotAsync(tree, cancel) ?? await PausedSnapshotAsync(tree, cancel);
-    }
-
-    private async Task CopyAsync(string tree, CancellationToken cancel)
-    {
-        for (var number = 1; ; number++)
+        var (startedAt, previous) = (clock(), folder.Complete);
+        var receiver = Process.ReceiveStandby(folder, tree, IsForced);
+        var transfer = new SnapshotTransfer(driver, source, StandbyStream.Snapshot);
+        if (await transfer.RunAsync(receiver, folder.Path, cancel) is not { } result)
         {
-            var passStartedAt = Stopwatch.GetTimestamp();
-            await _files.MarkChangedAsync(tree, cancel);
-            await PassOf(tree).RunAsync(isLive: true, RetryTimeout, cancel);
-            await _files.CommitListAsync(tree, cancel);
-            if (
-                number == MaxLivePasses
-                || Stopwatch.GetElapsedTime(passStartedAt) < TargetPassTime
-                || HotFiles.IsWorthUsing(folder.TreeOf(tree), _files.Changing, MinHotFileBytes)
-            )
+            var rsync = new RsyncRound(driver, folder, source, progress, clock, pauseLimit)
             {
-                return;
-            }
-
-            await _files.ListAsync(cancel);
-        }
-    }
-
-    /// <summary>
-    /// Tries to take a snapshot without pausing the instance, for data folders with too many files to list within the pause
-    /// limit. The snapshot is consistent if the file lists before and after copying are equal.
-    /// </summary>
-    /// <returns>Null if the folder has few files or changed during copying.</returns>
-    private async Task<CompleteCopy?> TryIdleSnapshotAsync(string tree, CancellationToken cancel)
-    {
-        if (_files.ListBytes < LargeListBytes)
-        {
-            return null;
+                IsForced = IsForced,
+                MinHotFileBytes = MinHotFileBytes,
+                LargeListBytes = LargeListBytes,
+            };
+            return await rsync.RunAsync(tree, cancel);
         }
 
-        var snapshotTime = clock();
-        await _files.ListAsync(cancel);
-        for (var number = 1; number <= MaxIdleAttempts; number++)
-        {
-            await _files.MarkChangedAsync(tree, cancel);
-            await PassOf(tree).RunAsync(isLive: true, RetryTimeout, cancel);
-            await _files.CommitListAsync(tree, cancel);
-            var next = clock();
-            await _files.ListAsync(cancel);
-            if (_files.IsUnchangedSinceCopy())
+        // The sender started after this round did, so the snapshot contains every write acknowledged before this time.
+        var received = ReceivedSnapshot.Parse(result) ?? throw new WorkException($"the receiving process failed: {result}");
+        var snapshotTime = Math.Min(clock(), startedAt + received.Timing.AfterMs);
+        return received.IsNew || previous is null
+            ? new CompleteCopy(tree, snapshotTime, received.Timing.PausedMs)
+            : previous with
             {
-                return await FinishAsync(new CompleteCopy(tree, snapshotTime, 0), cancel);
-            }
-
-            snapshotTime = next;
-        }
-
-        return null;
-    }
-
-    private async Task<CompleteCopy> FinishAsync(CompleteCopy complete, CancellationToken cancel)
-    {
-        await _files.CheckAsync(complete.Tree, cancel);
-        await Task.Run(() => DurableFile.FlushAll(folder.TreeOf(complete.Tree)), cancel);
-        _files.Finish(complete.Tree);
-        return Record(complete);
-    }
-
-    /// <summary>
-    /// Takes a snapshot while the instance is paused. The snapshot time is read before the pause, so the snapshot contains every
-    /// write acknowledged before that time.
-    /// </summary>
-    private async Task<CompleteCopy> PausedSnapshotAsync(string tree, CancellationToken cancel)
-    {
-        await using var hot = await HotFiles.StartAsync(source, folder.TreeOf(tree), _files.Changing, MinHotFileBytes, cancel);
-        var snapshotTime = clock();
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        lifetime.CancelAfter(pauseLimit + Margin);
-        try
-        {
-            var pausedMs = await CopyWhilePausedAsync(tree, hot, lifetime.Token);
-            return await FinishAsync(new CompleteCopy(tree, snapshotTime, pausedMs), cancel);
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            throw new WorkException(
-                $"the last changes could not be copied within the pause limit of {JobMessages.Time(pauseLimit)} ({SettingRule.PauseLimitMs.Key})"
-            );
-        }
-    }
-
-    private async Task<int> CopyWhilePausedAsync(string tree, HotFiles? hot, CancellationToken cancel)
-    {
-        var frozen = await FrozenHome.PauseAsync(source, _files.CurrentList, cancel);
-        try
-        {
-            await _files.MarkChangedAsync(tree, cancel);
-            await (hot?.UpdateAsync(_files.Marked, cancel) ?? Task.CompletedTask);
-            await PassOf(tree).RunAsync(isLive: false, TimeSpan.Zero, cancel);
-        }
-        catch
-        {
-            await frozen.AbandonAsync();
-            throw;
-        }
-
-        return await frozen.ResumeAsync();
-    }
-
-    private CopyPass PassOf(string tree) =>
-        new(
-            driver,
-            new HomeCopy(Rsync.Find("this node"), folder.TreeOf(tree))
-            {
-                IncludeFile = _files.IncludeFile,
-                IdleTimeout = IdleTimeout,
-            },
-            progress,
-            source
-        );
-
-    private CompleteCopy Record(CompleteCopy complete)
-    {
-        var stamped = complete with { Lineage = History.Lineage, Term = History.StandbyTerm };
-        folder.MarkComplete(stamped);
-        return stamped;
+                MomentMs = snapshotTime,
+                HeldMs = received.Timing.PausedMs,
+            };
     }
 }

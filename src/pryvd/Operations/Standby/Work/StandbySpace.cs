@@ -38,10 +38,10 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         }
         catch (Exception failure) when (failure is WorkException or IOException && tree == folder.Next)
         {
-            // A missing tree means that cloning the complete tree failed, which is also treated as a full disk.
+            // A tree that was opened but is missing means that cloning the complete tree failed for lack of space.
             if (
                 new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
-                || !Directory.Exists(folder.TreeOf(tree))
+                || (File.Exists(folder.TouchedOf(tree)) && !Directory.Exists(folder.TreeOf(tree)))
             )
             {
                 await Task.Run(() => Discard(tree), CancellationToken.None);

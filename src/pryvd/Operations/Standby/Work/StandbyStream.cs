@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
@@ -19,8 +20,12 @@ internal static class StandbyStream
     /// <summary>Prefix added to the standard transfer stream names for standby refreshes.</summary>
     public const string Prefix = "standby-";
 
+    /// <summary>Name of the stream that sends a snapshot. Most other streams of a round serve nodes that run 0.4.</summary>
+    public const string Snapshot = Prefix + "snapshot";
+
     public static readonly IReadOnlyList<StreamKind> All =
     [
+        new(Snapshot, (request, cancel) => Task.Run(() => SendSnapshot(request), cancel)) { IsForJobs = false },
         Create(Prefix + HomeCopy.Module, (request, home) => home.Data(Rsync.Find(request.Context.Self.Name), isLive: true)),
         Create(Prefix + HomeCopy.Size, (_, home) => home.Size()),
         Create(Prefix + ContentCheck.Stream, (_, home) => home.Digests(GuardLauncher.OwnCommand)),
@@ -36,6 +41,22 @@ internal static class StandbyStream
 
     private static StreamKind Create(string name, Func<StreamRequest, HomeSourceCommands, BoundedCommand> buildCommand) =>
         new(name, (request, cancel) => Task.Run(() => buildCommand(request, HomeOf(request).Home), cancel)) { IsForJobs = false };
+
+    private static BoundedCommand SendSnapshot(StreamRequest request)
+    {
+        var (instance, _) = HomeOf(request);
+        var openedAt = Stopwatch.GetTimestamp();
+        var pauseLimit = StandbySchedule.MaxHold(request.State, isRunning: true);
+        return SnapshotProcess.Own.Send(request.Context.Self.Paths, instance, pauseLimit) with { Release = ConfirmAsync };
+
+        // The instance may have left this node or lost its data while the snapshot was being sent.
+        Task<(int ExitCode, string LastWords)> ConfirmAsync()
+        {
+            _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
+            RecordUse(request, (long)Stopwatch.GetElapsedTime(openedAt).TotalMilliseconds);
+            return Task.FromResult((0, ""));
+        }
+    }
 
     /// <summary>
     /// Pauses the instance. It resumes when the stream closes, when this daemon exits, or at the latest when the pause limit is
@@ -57,9 +78,9 @@ internal static class StandbyStream
     /// Writes the last-used timestamp to the data disk before a standby refresh completes. A standby with a later snapshot time
     /// than this timestamp is therefore newer than the disk.
     /// </summary>
-    private static void RecordUse(StreamRequest request) =>
+    private static void RecordUse(StreamRequest request, long sinceOpeningMs = 0) =>
         request.Context.Session.Context.RecordHomesInUse(
-            Math.Max(request.Context.Session.Time.NowMs, request.Opening.TimeMs),
+            Math.Max(request.Context.Session.Time.NowMs, request.Opening.TimeMs + sinceOpeningMs),
             LastUsedIntervalMs
         );
 

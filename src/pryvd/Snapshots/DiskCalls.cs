@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Pryvd.Backup.Snapshots;
+namespace Pryvd.Snapshots;
 
 /// <summary>
 /// Wraps the libc calls that address files relative to an open directory. Symbolic links therefore cannot redirect them, and
@@ -15,7 +15,7 @@ internal static class DiskCalls
     public static extern SafeFileHandle Open(SafeFileHandle folder, byte[] name, int flags, uint mode);
 
     [DllImport(Library, EntryPoint = "statx", SetLastError = true)]
-    public static extern int Stat(SafeFileHandle folder, byte[] name, int flags, uint mask, [Out] byte[] record);
+    public static extern int Stat(SafeFileHandle folder, byte[] name, int flags, uint mask, ref byte record);
 
     [DllImport(Library, EntryPoint = "mkdirat", SetLastError = true)]
     public static extern int MakeFolder(SafeFileHandle folder, byte[] name, uint mode);
@@ -38,6 +38,30 @@ internal static class DiskCalls
     /// <summary>FICLONE: both files share their data until one of them is written to.</summary>
     [DllImport(Library, EntryPoint = "ioctl", SetLastError = true)]
     public static extern int Clone(SafeFileHandle to, nuint request, SafeFileHandle from);
+
+    [DllImport(Library, EntryPoint = "renameat", SetLastError = true)]
+    public static extern int Rename(SafeFileHandle folder, byte[] name, SafeFileHandle newFolder, byte[] newName);
+
+    [DllImport(Library, EntryPoint = "fchmodat", SetLastError = true)]
+    public static extern int ChangeMode(SafeFileHandle folder, byte[] name, uint mode, int flags);
+
+    [DllImport(Library, EntryPoint = "utimensat", SetLastError = true)]
+    public static extern int SetTimes(SafeFileHandle folder, byte[] name, long[] times, int flags);
+
+    [DllImport(Library, EntryPoint = "llistxattr", SetLastError = true)]
+    public static extern nint ListAttributes(byte[] path, [Out] byte[] names, nint size);
+
+    [DllImport(Library, EntryPoint = "lgetxattr", SetLastError = true)]
+    public static extern nint ReadAttribute(byte[] path, byte[] name, [Out] byte[] value, nint size);
+
+    [DllImport(Library, EntryPoint = "lsetxattr", SetLastError = true)]
+    public static extern int SetAttribute(byte[] path, byte[] name, byte[] value, nint size, int flags);
+
+    [DllImport(Library, EntryPoint = "lremovexattr", SetLastError = true)]
+    public static extern int RemoveAttribute(byte[] path, byte[] name);
+
+    [DllImport(Library, EntryPoint = "posix_fadvise")]
+    public static extern int Advise(SafeFileHandle file, long offset, long length, int advice);
 
     [DllImport(Library, EntryPoint = "lseek", SetLastError = true)]
     public static extern long Seek(SafeFileHandle file, long offset, int whence);

@@ -3,7 +3,7 @@ using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
 
-namespace Pryvd.Backup.Snapshots;
+namespace Pryvd.Snapshots;
 
 /// <summary>
 /// An open directory. File names need not be UTF-8, so they are represented as strings with one character per byte.
@@ -49,8 +49,8 @@ internal sealed class DiskFolder : IDisposable
     /// <summary>Returns null if the entry does not exist.</summary>
     public DiskEntry? Stat(string name)
     {
-        var record = new byte[DiskEntry.RecordBytes];
-        return DiskCalls.Stat(_handle, NameOf(name), Libc.SymlinkNoFollow, DiskEntry.BasicStatsMask, record) == 0
+        Span<byte> record = stackalloc byte[DiskEntry.RecordBytes];
+        return DiskCalls.Stat(_handle, NameOf(name), Libc.SymlinkNoFollow, DiskEntry.BasicStatsMask, ref record[0]) == 0
             ? DiskEntry.Read(record)
             : Missing(name, (DiskEntry?)null);
     }
@@ -59,8 +59,8 @@ internal sealed class DiskFolder : IDisposable
     public static DiskEntry StatHandle(SafeFileHandle open)
     {
         const int emptyPath = 0x1000;
-        var record = new byte[DiskEntry.RecordBytes];
-        return DiskCalls.Stat(open, [0], emptyPath, DiskEntry.BasicStatsMask, record) == 0
+        Span<byte> record = stackalloc byte[DiskEntry.RecordBytes];
+        return DiskCalls.Stat(open, [0], emptyPath, DiskEntry.BasicStatsMask, ref record[0]) == 0
             ? DiskEntry.Read(record)
             : throw new IOException($"Could not read the metadata of an open file: {Libc.LastError()}.");
     }
@@ -84,7 +84,14 @@ internal sealed class DiskFolder : IDisposable
             names.Add(Encoding.Latin1.GetString(bytes, 0, Array.IndexOf(bytes, (byte)0)));
         }
 
+        // readdir returns null both at the end and on failure. Only the error number tells them apart.
+        var error = Marshal.GetLastPInvokeError();
         _ = DiskCalls.CloseDir(list);
+        if (error is not (0 or Libc.NoSuchFile))
+        {
+            throw new IOException($"A folder could not be read: {Marshal.GetPInvokeErrorMessage(error)}.");
+        }
+
         return names.FindAll(name => name is not ("." or ".."));
     }
 
@@ -93,6 +100,31 @@ internal sealed class DiskFolder : IDisposable
     {
         var file = DiskCalls.Open(_handle, NameOf(name), Libc.CloseOnExec | Libc.NoFollow | NonBlocking, 0);
         return file.IsInvalid ? Missing(name, (SafeFileHandle?)null) : file;
+    }
+
+    /// <summary>Opens a file below this folder. Neither a link nor '..' can lead outside the folder.</summary>
+    /// <param name="names">The path segments, ending with the file name.</param>
+    /// <param name="forWriting">Whether to open the file for writing as well.</param>
+    /// <returns>Null if there is no such file.</returns>
+    public SafeFileHandle? OpenBelow(ReadOnlySpan<string> names, bool forWriting = false)
+    {
+        if (names[0] is "" or "." or "..")
+        {
+            return names.Length > 1 && names[0] == "." ? OpenBelow(names[1..], forWriting) : null;
+        }
+
+        if (names.Length == 1)
+        {
+            if (Stat(names[0]) is not { IsFile: true })
+            {
+                return null;
+            }
+
+            return forWriting ? Write(names[0], isNew: false) : Read(names[0]);
+        }
+
+        using var inner = OpenFolder(names[0]);
+        return inner?.OpenBelow(names[1..], forWriting);
     }
 
     /// <param name="isNew">Whether to create the file.</param>
@@ -125,12 +157,41 @@ internal sealed class DiskFolder : IDisposable
         Require(DiskCalls.ChangeOwner(_handle, NameOf(name), stat.User, stat.Group, Libc.SymlinkNoFollow), name);
     }
 
+    /// <summary>Returns the target of a symbolic link, or an empty string if the link no longer exists.</summary>
+    public string ReadLink(string name)
+    {
+        const int notLink = 22;
+        var target = new byte[MaxLinkTargetBytes];
+        var length = DiskCalls.ReadLink(_handle, NameOf(name), target, target.Length);
+        if (length >= 0)
+        {
+            return Encoding.Latin1.GetString(target, 0, (int)length);
+        }
+
+        return Marshal.GetLastPInvokeError() == notLink ? "" : Missing(name, "")!;
+    }
+
+    public void MakeLink(string name, string target) => Require(DiskCalls.MakeLink(NameOf(target), _handle, NameOf(name)), name);
+
+    /// <summary>Creates a named pipe, socket or device.</summary>
+    public void MakeNode(string name, uint kind, ulong device) =>
+        Require(DiskCalls.MakeNode(_handle, NameOf(name), kind | OwnerOnly, device), name);
+
+    public void Rename(string name, string newName) =>
+        Require(DiskCalls.Rename(_handle, NameOf(name), _handle, NameOf(newName)), name);
+
     public void Remove(string name, bool isFolder) =>
         Require(DiskCalls.Remove(_handle, NameOf(name), isFolder ? RemoveFolder : 0), name);
 
     public void Dispose() => _handle.Dispose();
 
-    private static byte[] NameOf(string name) => [.. Encoding.Latin1.GetBytes(name), 0];
+    /// <summary>Returns the null-terminated bytes of a name.</summary>
+    public static byte[] NameOf(string name)
+    {
+        var bytes = new byte[name.Length + 1];
+        Encoding.Latin1.GetBytes(name, bytes);
+        return bytes;
+    }
 
     private static void Require(int result, string name)
     {
@@ -143,6 +204,15 @@ internal sealed class DiskFolder : IDisposable
     private static T? Missing<T>(string name, T? none) =>
         Marshal.GetLastPInvokeError() is Libc.NoSuchFile or Libc.NotFolder or TooManyLinks ? none : throw Failure(name);
 
-    private static IOException Failure(string name) =>
-        new($"{Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))} could not be copied: {Libc.LastError()}.");
+    private static DiskException Failure(string name) =>
+        new(Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)), Libc.LastError());
+}
+
+/// <summary>A file operation failed.</summary>
+/// <param name="name">The name of the file.</param>
+/// <param name="reason">The system's error message.</param>
+internal sealed class DiskException(string name, string reason) : IOException($"{name} could not be copied: {reason}.")
+{
+    /// <summary>The message without the file name, which may be the name of a user.</summary>
+    public string AnonymousMessage => $"a file could not be copied: {reason}";
 }

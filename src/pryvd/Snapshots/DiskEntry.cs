@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Pryvd.Backup.Snapshots;
+namespace Pryvd.Snapshots;
 
 /// <summary>The statx result for a file, folder or other directory entry.</summary>
 /// <param name="Changed">The ctime in nanoseconds, which no program can set.</param>
@@ -21,16 +21,22 @@ internal sealed record DiskEntry(
 {
     public const int RecordBytes = 256;
     public const uint BasicStatsMask = 0x7ff;
+    public const uint KindBits = 0xf000;
+    public const uint FolderKind = 0x4000;
+    public const uint FileKind = 0x8000;
+    public const uint LinkKind = 0xa000;
 
     private const long NanosPerSecond = 1_000_000_000;
     private const int BytesPerBlock = 512;
-    private const uint KindBits = 0xf000;
 
-    public bool IsFolder => (Mode & KindBits) == 0x4000;
+    /// <summary>The major and minor number of a device file, as mknod takes them.</summary>
+    public ulong NodeDevice { get; init; }
 
-    public bool IsFile => (Mode & KindBits) == 0x8000;
+    public bool IsFolder => (Mode & KindBits) == FolderKind;
 
-    public bool IsLink => (Mode & KindBits) == 0xa000;
+    public bool IsFile => (Mode & KindBits) == FileKind;
+
+    public bool IsLink => (Mode & KindBits) == LinkKind;
 
     public bool IsSameInode(DiskEntry other) =>
         (Inode, Device, Mode & KindBits) == (other.Inode, other.Device, other.Mode & KindBits);
@@ -52,7 +58,12 @@ internal sealed record DiskEntry(
             MemoryMarshal.Read<long>(record[48..]) * BytesPerBlock,
             TimeAt(record[96..]),
             TimeAt(record[112..])
-        );
+        )
+        {
+            NodeDevice = MakeDevice(MemoryMarshal.Read<uint>(record[128..]), MemoryMarshal.Read<uint>(record[132..])),
+        };
+
+    private static ulong MakeDevice(ulong major, ulong minor) => (major << 8) | (minor & 0xff) | ((minor & ~0xffUL) << 12);
 
     private static long TimeAt(ReadOnlySpan<byte> time) =>
         (MemoryMarshal.Read<long>(time) * NanosPerSecond) + MemoryMarshal.Read<uint>(time[8..]);

@@ -1,0 +1,324 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Copies;
+using Pryvd.Snapshots;
+
+namespace Pryvd.Agent.Storage;
+
+/// <summary>
+/// Moves a node's homes folder to a new Btrfs file system, on a disk or in an image file. The previous folder is deleted only
+/// when the copy has been verified and mounted in its place. All methods throw <see cref="IOException"/> on failure.
+/// </summary>
+/// <param name="paths">The paths of a data folder whose lock the caller holds.</param>
+/// <param name="device">An empty disk or partition, or null for an image file.</param>
+/// <param name="imageBytes">The size of the image file.</param>
+internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imageBytes)
+{
+    public const string SystemFstab = "/etc/fstab";
+
+    /// <summary>Space for the metadata of Btrfs, and on the outer disk for the node's log and state.</summary>
+    private const long SpareBytes = 256L << 20;
+
+    private const int MaxNamedProcesses = 5;
+    private const int MaxErrorLength = 500;
+
+    /// <summary>
+    /// nodatacow writes in place between snapshots, which databases need. The systemd options keep pryvd from starting without
+    /// its homes, while the rest of the machine boots.
+    /// </summary>
+    private const string Options =
+        "noatime,nodatacow,user_subvol_rm_allowed,nofail,x-systemd.required-by=pryvd.service,x-systemd.before=pryvd.service,"
+        + "x-systemd.before=pryvd-guard.service";
+
+    /// <summary>Discards would give the image's reserved space back to the outer disk.</summary>
+    private const string ImageOptions = "loop,nodiscard,X-fstrim.notrim";
+
+    private readonly string _uuid = new Guid(RandomNumberGenerator.GetBytes(16)).ToString();
+
+    public string Fstab { get; init; } = SystemFstab;
+
+    public Action<string> ReportProgress { get; init; } = _ => { };
+
+    /// <summary>The disk or image file that gets the file system.</summary>
+    public string Storage => device ?? $"{paths.Homes}.img";
+
+    private string NewMount => $"{paths.Homes}.btrfs";
+
+    private string PreviousHomes => $"{paths.Homes}.before-btrfs";
+
+    private string MountOptions => device is null ? $"{ImageOptions},{Options}" : Options;
+
+    /// <summary>Checks what can be checked without a change.</summary>
+    public void Check()
+    {
+        Require(Libc.EffectiveUser() == 0, "Only root can create and mount a file system. Run the command with sudo.");
+        Require(
+            !Directory.Exists(PreviousHomes),
+            FileSystem.KindOf(paths.Homes) == FileSystemKind.Btrfs
+                ? $"The homes are on Btrfs, but their previous copy remains. Delete {PreviousHomes}."
+                : $"An earlier attempt was interrupted, and the homes are in {PreviousHomes}. Remove the line for "
+                    + $"{paths.Homes} from {Fstab} if there is one, run 'mv -T {PreviousHomes} {paths.Homes}', and try again."
+        );
+        DurableFile.CreateFolder(paths.Homes);
+        Require(FileSystem.KindOf(paths.Homes) != FileSystemKind.Btrfs, $"{paths.Homes} is already on Btrfs.");
+        Require(
+            FileStat.FromPath(paths.Homes)!.IsFolder && MountTable.Read().FindIn(paths.Homes) is null,
+            $"{paths.Homes} is a link, or a file system is mounted at or in it. Move its content to a plain folder first."
+        );
+        Require(
+            !ReadFstab().Split('\n').Any(MountsHomes),
+            $"{Fstab} already has a line for {paths.Homes}. Mount that file system, or remove the line."
+        );
+        Require(
+            !Path.Exists(NewMount) && (device is not null || !Path.Exists(Storage)),
+            $"An earlier attempt has left {NewMount} or {paths.Homes}.img. The homes were not changed. "
+                + "Unmount and delete these, and try again."
+        );
+        RequireUnused();
+        CheckStorage();
+    }
+
+    public void Run(CancellationToken cancel)
+    {
+        Format();
+        try
+        {
+            DurableFile.CreateFolder(NewMount);
+            Execute("mount", "-t", "btrfs", "-o", MountOptions, "--", Storage, NewMount);
+            try
+            {
+                Copy(cancel);
+            }
+            finally
+            {
+                Execute("umount", "--", NewMount);
+                Directory.Delete(NewMount);
+            }
+
+            Switch();
+        }
+        catch
+        {
+            // The new file system is kept if it is mounted, or if the previous folder is not back in its place.
+            if (!Directory.Exists(PreviousHomes) && MountTable.Read().FindIn(NewMount) is null)
+            {
+                Discard();
+            }
+
+            throw;
+        }
+
+        ReportProgress("Deleting the previous copy.");
+        CopyStore.Delete(PreviousHomes);
+    }
+
+    private static void Require(bool condition, string error)
+    {
+        if (!condition)
+        {
+            throw new IOException(error);
+        }
+    }
+
+    /// <summary>Writes white space, backslashes and '#' as fstab requires.</summary>
+    private static string Escape(string path) =>
+        string.Concat(path.Select(letter => letter is <= ' ' or '\\' or '#' ? $"\\{Convert.ToString(letter, 8).PadLeft(3, '0')}" : $"{letter}"));
+
+    private static void Execute(params string[] command)
+    {
+        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
+        try
+        {
+            using var process = Process.Start(start)!;
+            process.BeginOutputReadLine();
+            var errors = process.StandardError.ReadToEnd().Trim().ReplaceLineEndings(" ");
+            process.WaitForExit();
+            Require(process.ExitCode == 0, $"{command[0]} failed: {Clip.To(errors, MaxErrorLength)}");
+        }
+        catch (Win32Exception)
+        {
+            throw new IOException($"{command[0]} is missing. Install the packages btrfs-progs and util-linux.");
+        }
+    }
+
+    private string ReadFstab() => File.Exists(Fstab) ? File.ReadAllText(Fstab) : "";
+
+    private bool MountsHomes(string fstabLine) =>
+        fstabLine.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [[not '#', ..], var point, ..]
+        && point == Escape(paths.Homes);
+
+    private void RequireUnused()
+    {
+        var users = FolderUsers.Find(paths.Homes).Take(MaxNamedProcesses).ToList();
+        Require(
+            users.Count == 0,
+            $"Processes are still using {paths.Homes}: {string.Join(", ", users)}. "
+                + "Start the daemon, move or stop the instances of this node, stop the daemon, and try again."
+        );
+    }
+
+    private void CheckStorage()
+    {
+        Execute("mkfs.btrfs", "--version");
+        if (device is not null)
+        {
+            using var parent = DiskFolder.Open(Path.GetDirectoryName(device)!);
+            const uint blockDevice = 0x6000;
+            Require(
+                (parent.Stat(Path.GetFileName(device))?.Mode & DiskEntry.KindBits) == blockDevice,
+                $"{device} is not a disk or partition. 'lsblk' lists them."
+            );
+            return;
+        }
+
+        var needed = DirectoryTree.Size(paths.Homes) + SpareBytes;
+        Require(imageBytes >= needed, $"The image needs at least {Quantities.FormatApproximateSize(needed)}. Use a larger --size.");
+        var free = Math.Max(0, new DriveInfo(paths.Data).AvailableFreeSpace - SpareBytes);
+        Require(
+            imageBytes <= free,
+            $"The disk of {paths.Data} has space for an image of {Quantities.FormatApproximateSize(free)} at most. "
+                + "Use a smaller --size, or another disk with --device."
+        );
+    }
+
+    /// <summary>An image gets all its blocks now, so that a full outer disk cannot fail its writes later.</summary>
+    private void Format()
+    {
+        ReportProgress($"Creating a Btrfs file system on {Storage}.");
+        if (device is not null)
+        {
+            // Without --force, mkfs refuses a disk that is in use or has a file system or a partition table.
+            Execute("mkfs.btrfs", "--quiet", "--uuid", _uuid, "--label", "pryvd-homes", device);
+            return;
+        }
+
+        var options = PrivateFile.WriteOptions(FileMode.CreateNew, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        new FileStream(Storage, options).Dispose();
+        try
+        {
+            using (var image = File.OpenHandle(Storage, FileMode.Open, FileAccess.ReadWrite))
+            {
+                Require(Libc.Allocate(image, 0, imageBytes) == 0, $"The space for {Storage} could not be reserved.");
+            }
+
+            Execute("mkfs.btrfs", "--quiet", "--nodiscard", "--uuid", _uuid, Storage);
+            DurableFile.Flush(paths.Data);
+        }
+        catch (IOException)
+        {
+            Discard();
+            throw;
+        }
+    }
+
+    /// <summary>Removes the file system that this object has created.</summary>
+    private void Discard()
+    {
+        if (Directory.Exists(NewMount))
+        {
+            Directory.Delete(NewMount);
+        }
+
+        if (device is null)
+        {
+            File.Delete(Storage);
+        }
+        else
+        {
+            Execute("wipefs", "--all", "--quiet", device);
+        }
+    }
+
+    private void Copy(CancellationToken cancel)
+    {
+        CopyStore.Delete(paths.SnapshotReferences);
+        var folders = CopyCatalog.ComponentFolders(paths).SelectMany(Directory.GetDirectories)
+            .Where(folder => FileStat.FromPath(folder)!.IsFolder)
+            .Select(folder => Path.GetRelativePath(paths.Homes, folder))
+            .ToList();
+        foreach (var folder in folders.Where(name => CopyCatalog.Classify(default, name).Role == CopyRole.Home))
+        {
+            DurableFile.CreateFolder(Path.GetDirectoryName($"{NewMount}/{folder}")!);
+            Subvolumes.CreateFolder($"{NewMount}/{folder}");
+        }
+
+        ReportProgress($"Copying and verifying {Quantities.FormatApproximateSize(DirectoryTree.Size(paths.Homes))}.");
+        using (var root = DiskFolder.Open(paths.Homes))
+        using (var copy = new TreeReplica(NewMount, manifestFile: null, bootId: ""))
+        {
+            var flushes = new FlushTimes();
+            var copied = new TreeDiff(copy.Apply, flushes.Flush, cancel).Run(root, Manifests.Empty, copy.Manifest).Manifest;
+            copy.Scan();
+            var present = new TreeDiff(_ => { }, flushes.Flush, cancel).Run(root, copied, copied).Manifest;
+            Require(
+                Manifests.Digest(present, ManifestDetail.Content) == Manifests.Digest(copy.Manifest, ManifestDetail.Content),
+                $"The copy differs from {paths.Homes}, which was not changed. "
+                    + "Make sure that nothing writes to it, and check the disk."
+            );
+        }
+
+        folders.ForEach(CopyRetentionRecord);
+        DurableFile.FlushAll(NewMount);
+        RequireUnused();
+    }
+
+    /// <summary>A retention record names the inode of its folder, and the copy has another one.</summary>
+    private void CopyRetentionRecord(string folder)
+    {
+        var (original, copy) = ($"{paths.Homes}/{folder}", $"{NewMount}/{folder}");
+        if (RetentionRecord.Read(original, FileStat.FromPath(original)!.Inode) is { } terms)
+        {
+            new RetentionRecord(FileStat.FromPath(copy)!.Inode, terms).Write(copy);
+        }
+    }
+
+    /// <summary>
+    /// The previous folder is renamed before fstab is changed. After a crash, instances therefore find either their data or no
+    /// data, and never write to a folder that the next boot would hide.
+    /// </summary>
+    private void Switch()
+    {
+        var before = ReadFstab();
+        var source = device is null ? Escape(Storage) : $"UUID={_uuid}";
+        var separator = before.Length == 0 || before.EndsWith('\n') ? "" : "\n";
+        CopyStore.Rename(paths.Homes, PreviousHomes);
+        try
+        {
+            DurableFile.CreateFolder(paths.Homes);
+            WriteFstab($"{before}{separator}{source} {Escape(paths.Homes)} btrfs {MountOptions} 0 0\n");
+            Execute("mount", "--fstab", Fstab, "--target", paths.Homes);
+            Require(FileSystem.KindOf(paths.Homes) == FileSystemKind.Btrfs, $"{Storage} could not be mounted at {paths.Homes}.");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            if (ReadFstab() != before)
+            {
+                WriteFstab(before);
+            }
+
+            Directory.Delete(paths.Homes);
+            CopyStore.Rename(PreviousHomes, paths.Homes);
+            throw;
+        }
+
+        if (Fstab == SystemFstab && Directory.Exists("/run/systemd/system"))
+        {
+            Execute("systemctl", "daemon-reload");
+        }
+    }
+
+    private void WriteFstab(string content)
+    {
+        const UnixFileMode readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+        var exists = File.Exists(Fstab);
+        var file = (exists ? File.ResolveLinkTarget(Fstab, returnFinalTarget: true)?.FullName : null) ?? Fstab;
+        var mode = exists ? File.GetUnixFileMode(file) : readable;
+        DurableFile.Write(file, Encoding.UTF8.GetBytes(content), mode, temporary => File.SetUnixFileMode(temporary, mode));
+    }
+}

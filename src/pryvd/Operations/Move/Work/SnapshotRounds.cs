@@ -1,0 +1,77 @@
+using System.Diagnostics;
+using Pryvd.Agent.Drivers;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Synchronizes a folder with a home on another node through snapshots: repeatedly while the instance runs, and once more after
+/// it has stopped. The methods return false if the source node runs 0.4, which needs <see cref="CopyRounds"/>.
+/// </summary>
+/// <param name="manifest">The file for the manifest of the folder.</param>
+internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string folder, string manifest, CopyProgress progress)
+{
+    /// <summary>Name of the stream that sends the changes of a home that is being moved.</summary>
+    public const string Stream = "home-snapshot";
+
+    private const int MaxLivePasses = 4;
+
+    private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>The timeout is short because the instance is stopped during the final pass.</summary>
+    private static readonly TimeSpan FinalRetryTimeout = TimeSpan.FromSeconds(15);
+
+    public SnapshotProcess Process { get; init; } = SnapshotProcess.Own;
+
+    /// <summary>Copies the data while the instance is running, until a pass is short.</summary>
+    /// <param name="expectedBytes">How much the first pass has to copy, or 0 if that is unknown.</param>
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
+    public async Task<bool> TryCopyLiveAsync(long expectedBytes, CancellationToken cancel)
+    {
+        for (var number = 1; ; number++)
+        {
+            var startedAt = Stopwatch.GetTimestamp();
+            if (!await TryPassAsync(number == 1 ? expectedBytes : 0, TimeSpan.MaxValue, cancel))
+            {
+                return false;
+            }
+
+            if (number == MaxLivePasses || Stopwatch.GetElapsedTime(startedAt) < TargetPassTime)
+            {
+                return true;
+            }
+        }
+    }
+
+    /// <summary>Makes the final pass. The source starts it when the instance has stopped.</summary>
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
+    public Task<bool> TryCopyFinalAsync(CancellationToken cancel) => TryPassAsync(expectedBytes: 0, FinalRetryTimeout, cancel);
+
+    private async Task<bool> TryPassAsync(long expectedBytes, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        var (startedAt, received, lostAt, failures) = (Stopwatch.GetTimestamp(), 0L, 0L, 0);
+        var transfer = new SnapshotTransfer(driver, source, Stream)
+        {
+            OnReceived = bytes => progress.ReportCopied(received += bytes, expectedBytes, Stopwatch.GetElapsedTime(startedAt)),
+        };
+        while (true)
+        {
+            try
+            {
+                return await transfer.RunAsync(Process.Receive(folder, manifest), folder, cancel) is not null;
+            }
+            catch (TransferException failure) when (failure.Kind != TransferFailure.Permanent)
+            {
+                lostAt = lostAt == 0 ? Stopwatch.GetTimestamp() : lostAt;
+                failures += failure.Kind == TransferFailure.Unreachable ? 0 : 1;
+                if (failures == SourceResult.MaxFailures || Stopwatch.GetElapsedTime(lostAt) > retryTimeout)
+                {
+                    throw;
+                }
+
+                progress.Report($"interrupted; the copy resumes when {source.Name} answers: {failure.Message}");
+                await Task.Delay(RetryDelay, cancel);
+            }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using Pryvd.Agent.Drivers;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Snapshots;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>Pauses the processes of an instance for the last pass of a snapshot.</summary>
+/// <param name="runningLimit">Maximum time for which the instance may be paused if it is running.</param>
+internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpan runningLimit, string home)
+{
+    /// <returns>The length of the pause in milliseconds.</returns>
+    /// <exception cref="SnapshotException">The processes did not stay paused until the work had finished.</exception>
+    public int Run(Action<CancellationToken> work)
+    {
+        try
+        {
+            return RunAsync(work).GetAwaiter().GetResult();
+        }
+        catch (DriverException failure)
+        {
+            throw new SnapshotException(failure.Message);
+        }
+    }
+
+    private async Task<int> RunAsync(Action<CancellationToken> work)
+    {
+        var runs = await driver.ListAsync(CancellationToken.None);
+        var isRunning = runs.Any(run => run.Instance.Parent == instance && run.End is null);
+        var limit = isRunning ? runningLimit : StandbySchedule.MaxHoldOfStopped;
+        var pause = await driver.FreezeAsync(instance, limit, CancellationToken.None)
+            ?? throw new SnapshotException(
+                $"the guard on the node of {instance} is older than the daemon and cannot pause it. "
+                    + "'systemctl restart pryvd-guard' starts the new guard; running instances continue"
+            );
+        using var timeout = new CancellationTokenSource(limit);
+        FreezeResult result;
+        try
+        {
+            work(timeout.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            throw TooSlow(limit);
+        }
+        finally
+        {
+            result = await pause.ThawAsync();
+        }
+
+        if (result.Error is { } error)
+        {
+            throw result.Time >= limit ? TooSlow(limit) : new SnapshotException(error);
+        }
+
+        return (int)result.Time.TotalMilliseconds;
+    }
+
+    private SnapshotException TooSlow(TimeSpan limit)
+    {
+        var advice =
+            FileSystem.KindOf(home) == FileSystemKind.Btrfs
+                ? "Raise the limit, or move the instance: a moved home without mounts in it is snapshotted at once on Btrfs"
+                : "Raise the limit, or run 'pryvd node use-btrfs' on the instance's node: "
+                    + "Btrfs snapshots any size at once, but can halve a busy database's throughput";
+        return new SnapshotException(
+            $"the last changes could not be copied within the pause limit of {JobMessages.Time(limit)} "
+                + $"({SettingRule.PauseLimitMs.Key}). {advice}"
+        );
+    }
+}

@@ -1,0 +1,196 @@
+using System.Diagnostics;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Until 0.6: refreshes a standby from a node that runs 0.4 and cannot send snapshots. Rsync copies the data, first while the
+/// instance runs and then during a short pause. Changes are detected by each file's change time (ctime).
+/// </summary>
+/// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
+/// <param name="source">The node that stores the instance's data.</param>
+/// <param name="clock">Returns the cluster time in milliseconds.</param>
+/// <param name="pauseLimit">Maximum time for which the instance may be paused.</param>
+internal sealed class RsyncRound(
+    IDriver? driver,
+    StandbyFolder folder,
+    IHomeSource source,
+    CopyProgress progress,
+    Func<long> clock,
+    TimeSpan pauseLimit
+)
+{
+    /// <summary>
+    /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="TargetPassTime"/>, so
+    /// that little is left for the pause.
+    /// </summary>
+    private const int MaxLivePasses = 6;
+
+    /// <summary>Maximum number of attempts to snapshot a data folder with many files without pausing the instance.</summary>
+    private const int MaxIdleAttempts = 3;
+
+    private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// How long a lost connection is retried. The timeout is short because the next standby refresh retries anyway.
+    /// </summary>
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// An rsync pass that sends nothing for this long is restarted. Rsync can hang if a file is replaced by a named pipe that has
+    /// no writer.
+    /// </summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>Extra time for the other node to report its result.</summary>
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
+
+    private readonly StandbyChangeTracker _files = new(driver, folder, source);
+
+    /// <summary>Whether to write a new standby tree and mark it complete even if no files have changed.</summary>
+    public bool IsForced { get; init; }
+
+    /// <summary>Minimum size in bytes of a file that counts as large.</summary>
+    public long MinHotFileBytes { get; init; } = HotFiles.MinFileBytes;
+
+    /// <summary>
+    /// File list size in bytes from which a data folder counts as having many files. 4 MiB are about 50,000 files.
+    /// </summary>
+    public required long LargeListBytes { get; init; }
+
+    /// <summary>Updates and flushes a tree, unless the complete tree is up to date.</summary>
+    /// <returns>The tree to record as complete.</returns>
+    /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
+    /// <exception cref="IOException">A disk operation failed. The previous standby is still complete.</exception>
+    public async Task<CompleteCopy> RunAsync(string tree, CancellationToken cancel)
+    {
+        var startedAt = clock();
+        await _files.ListAsync(cancel);
+        if (!IsForced && folder.Complete is { } complete && _files.MatchesTree(complete.Tree))
+        {
+            // No files have changed, so only advance the standby's snapshot time to the start of the listing.
+            return complete with { MomentMs = startedAt, HeldMs = 0 };
+        }
+
+        await _files.PrepareAsync(tree, cancel);
+        await CopyAsync(tree, cancel);
+        return await TryIdleSnapshotAsync(tree, cancel) ?? await PausedSnapshotAsync(tree, cancel);
+    }
+
+    private async Task CopyAsync(string tree, CancellationToken cancel)
+    {
+        for (var number = 1; ; number++)
+        {
+            var passStartedAt = Stopwatch.GetTimestamp();
+            await _files.MarkChangedAsync(tree, cancel);
+            await PassOf(tree).RunAsync(isLive: true, RetryTimeout, cancel);
+            await _files.CommitListAsync(tree, cancel);
+            if (
+                number == MaxLivePasses
+                || Stopwatch.GetElapsedTime(passStartedAt) < TargetPassTime
+                || HotFiles.IsWorthUsing(folder.TreeOf(tree), _files.Changing, MinHotFileBytes)
+            )
+            {
+                return;
+            }
+
+            await _files.ListAsync(cancel);
+        }
+    }
+
+    /// <summary>
+    /// Tries to take a snapshot without pausing the instance, for data folders with too many files to list within the pause
+    /// limit. The snapshot is consistent if the file lists before and after copying are equal.
+    /// </summary>
+    /// <returns>Null if the folder has few files or changed during copying.</returns>
+    private async Task<CompleteCopy?> TryIdleSnapshotAsync(string tree, CancellationToken cancel)
+    {
+        if (_files.ListBytes < LargeListBytes)
+        {
+            return null;
+        }
+
+        var snapshotTime = clock();
+        await _files.ListAsync(cancel);
+        for (var number = 1; number <= MaxIdleAttempts; number++)
+        {
+            await _files.MarkChangedAsync(tree, cancel);
+            await PassOf(tree).RunAsync(isLive: true, RetryTimeout, cancel);
+            await _files.CommitListAsync(tree, cancel);
+            var next = clock();
+            await _files.ListAsync(cancel);
+            if (_files.IsUnchangedSinceCopy())
+            {
+                return await FinishAsync(new CompleteCopy(tree, snapshotTime, 0), cancel);
+            }
+
+            snapshotTime = next;
+        }
+
+        return null;
+    }
+
+    private async Task<CompleteCopy> FinishAsync(CompleteCopy complete, CancellationToken cancel)
+    {
+        await _files.CheckAsync(complete.Tree, cancel);
+        await Task.Run(() => DurableFile.FlushAll(folder.TreeOf(complete.Tree)), cancel);
+        _files.Finish(complete.Tree);
+        return complete;
+    }
+
+    /// <summary>
+    /// Takes a snapshot while the instance is paused. The snapshot time is read before the pause, so the snapshot contains every
+    /// write acknowledged before that time.
+    /// </summary>
+    private async Task<CompleteCopy> PausedSnapshotAsync(string tree, CancellationToken cancel)
+    {
+        await using var hot = await HotFiles.StartAsync(source, folder.TreeOf(tree), _files.Changing, MinHotFileBytes, cancel);
+        var snapshotTime = clock();
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        lifetime.CancelAfter(pauseLimit + Margin);
+        try
+        {
+            var pausedMs = await CopyWhilePausedAsync(tree, hot, lifetime.Token);
+            return await FinishAsync(new CompleteCopy(tree, snapshotTime, pausedMs), cancel);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw new WorkException(
+                $"the last changes could not be copied within the pause limit of {JobMessages.Time(pauseLimit)} ({SettingRule.PauseLimitMs.Key})"
+            );
+        }
+    }
+
+    private async Task<int> CopyWhilePausedAsync(string tree, HotFiles? hot, CancellationToken cancel)
+    {
+        var frozen = await FrozenHome.PauseAsync(source, _files.CurrentList, cancel);
+        try
+        {
+            await _files.MarkChangedAsync(tree, cancel);
+            await (hot?.UpdateAsync(_files.Marked, cancel) ?? Task.CompletedTask);
+            await PassOf(tree).RunAsync(isLive: false, TimeSpan.Zero, cancel);
+        }
+        catch
+        {
+            await frozen.AbandonAsync();
+            throw;
+        }
+
+        return await frozen.ResumeAsync();
+    }
+
+    private CopyPass PassOf(string tree) =>
+        new(
+            driver,
+            new HomeCopy(Rsync.Find("this node"), folder.TreeOf(tree))
+            {
+                IncludeFile = _files.IncludeFile,
+                IdleTimeout = IdleTimeout,
+            },
+            progress,
+            source
+        );
+}

@@ -1,0 +1,145 @@
+using System.Globalization;
+using Microsoft.Win32.SafeHandles;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Guard.Native;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+using Pryvd.Snapshots;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// The process that sends or receives a snapshot over its standard streams. The guard runs it, because the daemon's sandbox
+/// forbids device files, setuid bits and some attributes. Its last line of standard error is the result or the error.
+/// </summary>
+/// <param name="Executable">The command that starts this program.</param>
+internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
+{
+    /// <summary>Name of the hidden command.</summary>
+    public const string Verb = "snapshot-work";
+
+    /// <summary>The exit code of a process whose peer disconnected. The peer's error is then the more informative one.</summary>
+    public const int Disconnected = 3;
+
+    private const string SendMode = "send";
+    private const string MoveMode = "move";
+    private const string ReceiveMode = "receive";
+    private const string StandbyMode = "standby";
+
+    private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
+
+    public static SnapshotProcess Own => new(GuardLauncher.OwnCommand);
+
+    /// <summary>Sends a snapshot of an instance's home.</summary>
+    /// <param name="pauseLimit">Maximum time for which the instance may be paused while it runs.</param>
+    public BoundedCommand Send(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit) =>
+        Command(SendMode, paths.Data, $"{instance}", Text((long)pauseLimit.TotalMilliseconds));
+
+    /// <summary>Sends one pass of a move. The instance is not paused.</summary>
+    /// <param name="isFinal">Whether the instance has stopped.</param>
+    /// <param name="bytesPerSecond">The rate limit, or 0 for none.</param>
+    public BoundedCommand SendForMove(string home, SourceState state, bool isFinal, long bytesPerSecond) =>
+        Command(MoveMode, home, state.ManifestFile, state.References, isFinal.ToString(), Text(bytesPerSecond));
+
+    /// <summary>Receives a snapshot into an existing folder, without flushing it.</summary>
+    public BoundedCommand Receive(string folder, string manifest) => Command(ReceiveMode, folder, manifest);
+
+    /// <summary>Receives a snapshot into a tree of a standby; see <see cref="StandbyReceiver"/>.</summary>
+    public BoundedCommand ReceiveStandby(StandbyFolder folder, string tree, bool isForced) =>
+        Command(StandbyMode, folder.Path, tree, isForced.ToString());
+
+    /// <param name="arguments">The arguments after the verb.</param>
+    /// <returns>The exit code.</returns>
+    public static async Task<int> RunAsync(string[] arguments)
+    {
+        await using var input = new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);
+        await using var output = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        try
+        {
+            switch (arguments)
+            {
+                case [SendMode, var data, var name, var limit] when InstanceId.TryParse(name, out var instance):
+                    var pauseLimit = TimeSpan.FromMilliseconds(long.Parse(limit, CultureInfo.InvariantCulture));
+                    await SendAsync(new AgentPaths(data), instance, pauseLimit, input, output);
+                    return 0;
+                case [MoveMode, var home, var manifest, var references, var isFinal, var rate]:
+                    using (
+                        var sender = new SnapshotSender(home, new SourceState(manifest, references), ProcessTable.BootId)
+                        {
+                            IsFinal = bool.Parse(isFinal),
+                            BytesPerSecond = long.Parse(rate, CultureInfo.InvariantCulture),
+                        }
+                    )
+                    {
+                        sender.Run(input, output);
+                    }
+
+                    return 0;
+                case [ReceiveMode, var folder, var manifest]:
+                    Receive(folder, manifest, input, output);
+                    return 0;
+                case [StandbyMode, var folder, var tree, var isForced]:
+                    var receiver = new StandbyReceiver(new StandbyFolder(folder), tree, bool.Parse(isForced));
+                    await Console.Error.WriteLineAsync(receiver.Run(input, output).Format());
+                    return 0;
+                default:
+                    await Console.Error.WriteLineAsync($"The daemon starts 'pryvd {Verb}'; it is not meant to be run by hand.");
+                    return 2;
+            }
+        }
+        catch (Exception failure) when (failure is EndOfStreamException or OperationCanceledException)
+        {
+            await Console.Error.WriteLineAsync("the connection was lost");
+            return Disconnected;
+        }
+        catch (OutOfMemoryException)
+        {
+            await Console.Error.WriteLineAsync("the list of the home's files and blocks does not fit into half of a node's memory");
+            return 1;
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            // No file is named: names may be those of users, and this message is stored on all nodes.
+            await Console.Error.WriteLineAsync(failure is DiskException disk ? disk.AnonymousMessage : failure.Message);
+            const int brokenPipe = 32;
+            return failure.HResult == brokenPipe ? Disconnected : 1;
+        }
+    }
+
+    private static async Task SendAsync(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit, Stream input, Stream output)
+    {
+        await using var driver = new GuardDriver(paths.Data);
+        var pause = new InstancePause(driver, instance, pauseLimit, paths.Home(instance));
+        var state = SourceStates.Create(paths, instance);
+        using var sender = new SnapshotSender(paths.Home(instance), state, ProcessTable.BootId) { Pause = pause.Run };
+        sender.Run(input, output);
+    }
+
+    private static void Receive(string folder, string manifest, Stream input, Stream output)
+    {
+        using var folderLock = LockFile.TryAcquire($"{manifest}.lock", out _)
+            ?? throw new SnapshotException("the previous copy is still running");
+        MountTable.RequireNoMount(folder);
+        using var replica = new TreeReplica(folder, manifest, ProcessTable.BootId);
+        _ = new SnapshotReceiver(replica, () => replica).Run(input, output);
+    }
+
+    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private BoundedCommand Command(params string[] arguments)
+    {
+        var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal)
+        {
+            ["PATH"] = Rsync.SearchPath,
+            ["LC_ALL"] = "C",
+            ["DOTNET_EnableDiagnostics"] = "0",
+
+            // Half of the machine's memory, in hexadecimal. The instances need the rest.
+            ["DOTNET_GCHeapHardLimitPercent"] = "32",
+        };
+        return new BoundedCommand([.. Executable, Verb, .. arguments], environment, "/") { Timeout = MaxRunTime };
+    }
+}

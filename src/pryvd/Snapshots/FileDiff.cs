@@ -1,0 +1,175 @@
+using System.Buffers;
+using System.IO.Hashing;
+using System.Numerics;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Pryvd.Snapshots;
+
+/// <summary>Hashes the blocks of one file, and reports those that differ from the file's copy.</summary>
+/// <param name="known">The file's entry in the previous manifest, or null.</param>
+/// <param name="copied">The hashes of the copy, which already has the length of the file.</param>
+/// <param name="suspects">The blocks that may differ from <paramref name="known"/>, or null for all blocks.</param>
+/// <param name="emit">Receives the changes, from several threads.</param>
+internal sealed class FileDiff(
+    string path,
+    SafeFileHandle file,
+    DiskEntry stat,
+    TreeEntry? known,
+    ulong[]?[] copied,
+    BlockSet? suspects,
+    Action<TreeChange> emit
+)
+{
+    private const int SeekData = 3;
+
+    /// <summary>ENXIO: the file has no more data after this offset.</summary>
+    private const int NoMoreData = 6;
+
+    /// <summary>POSIX_FADV_RANDOM, which turns off read-ahead.</summary>
+    private const int RandomAccessAdvice = 1;
+
+    /// <returns>The hashes of the file, which the copy also has once the changes are applied.</returns>
+    public ulong[]?[] Run(int threads, CancellationToken cancel)
+    {
+        if (known is not null && suspects is not null)
+        {
+            _ = DiskCalls.Advise(file, 0, 0, RandomAccessAdvice);
+            if (known.Length != stat.Length)
+            {
+                suspects.AddFrom(Math.Min(known.Length, stat.Length));
+            }
+        }
+
+        var hashes = new ulong[]?[BlockSet.ChunksIn(stat.Length)];
+        ParallelLoop.Run(hashes.Length, threads, chunk =>
+        {
+            cancel.ThrowIfCancellationRequested();
+            hashes[chunk] = CompareChunk(chunk);
+        });
+        return hashes;
+    }
+
+    /// <summary>
+    /// Waits for a write that is in progress. The kernel sets the change time at the start of a write, so a long write could
+    /// otherwise go on after the file was read, without a new change time. Seeking for data takes the file's lock.
+    /// </summary>
+    public static void AwaitWriters(SafeFileHandle file) => DiskCalls.Seek(file, 0, SeekData);
+
+    public static bool AreEqual(ulong[]?[] one, ulong[]?[] other) =>
+        one.Length == other.Length && one.Zip(other).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second));
+
+    private static ulong HashAt(ulong[]? chunk, int block) => block < chunk?.Length ? chunk[block] : 0;
+
+    private static ulong[]? ChunkAt(ulong[]?[]? hashes, int chunk) => chunk < hashes?.Length ? hashes[chunk] : null;
+
+    private ulong[]? CompareChunk(int chunk)
+    {
+        var (before, there) = (ChunkAt(known?.Hashes, chunk), ChunkAt(copied, chunk));
+        var count = BlockSet.BlocksIn(chunk, stat.Length);
+        var mask = known is null || suspects is null ? ulong.MaxValue : suspects.MaskOf(chunk);
+        for (var block = 0; block < count && before != there; block++)
+        {
+            mask |= HashAt(before, block) == HashAt(there, block) ? 0 : 1UL << block;
+        }
+
+        mask &= ulong.MaxValue >> (BlockSet.BlocksPerChunk - count);
+        if (mask == 0 && (before is null || before.Length == count))
+        {
+            return before;
+        }
+
+        var start = (long)chunk * BlockSet.ChunkBytes;
+        var isHole = IsHole(start);
+        if (isHole && there is null)
+        {
+            return null;
+        }
+
+        var hashes = new ulong[count];
+        before.AsSpan(0, Math.Min(count, before?.Length ?? 0)).CopyTo(hashes);
+        while (mask != 0)
+        {
+            var first = BitOperations.TrailingZeroCount(mask);
+            var end = first + BitOperations.TrailingZeroCount(~(mask >> first));
+            CompareBlocks(start, first, end, hashes, there);
+            mask = end == BlockSet.BlocksPerChunk ? 0 : mask & (ulong.MaxValue << end);
+        }
+
+        if (hashes.AsSpan().SequenceEqual(before))
+        {
+            return before;
+        }
+
+        return hashes.AsSpan().ContainsAnyExcept(0UL) ? hashes : null;
+    }
+
+    private bool IsHole(long start)
+    {
+        if (stat.Bytes >= stat.Length)
+        {
+            return false;
+        }
+
+        var data = DiskCalls.Seek(file, start, SeekData);
+        return data < 0 ? Marshal.GetLastPInvokeError() == NoMoreData : data >= start + BlockSet.ChunkBytes;
+    }
+
+    /// <summary>Reads consecutive blocks of a chunk, and emits one change for each run of differing data or zeros.</summary>
+    private void CompareBlocks(long chunkStart, int first, int end, ulong[] hashes, ulong[]? there)
+    {
+        var start = chunkStart + (first * BlockSet.BlockBytes);
+        var length = (int)Math.Min((end - first) * BlockSet.BlockBytes, stat.Length - start);
+        var buffer = ArrayPool<byte>.Shared.Rent(length);
+        Read(buffer.AsSpan(0, length), start);
+        for (var block = first; block < end; block++)
+        {
+            var content = Slice(block, block + 1).Span;
+            hashes[block] = content.ContainsAnyExcept((byte)0) ? Math.Max(1, XxHash3.HashToUInt64(content)) : 0;
+        }
+
+        for (int from = first, to = first + 1; from < end; to++)
+        {
+            if (to < end && KindAt(to) == KindAt(from))
+            {
+                continue;
+            }
+
+            if (KindAt(from) is { } kind)
+            {
+                var data = Slice(from, to);
+                var change = new TreeChange(kind, path, chunkStart + (from * BlockSet.BlockBytes), data.Length);
+                emit(kind == ChangeKind.Write ? change with { Data = data } : change);
+            }
+
+            from = to;
+        }
+
+        ArrayPool<byte>.Shared.Return(buffer);
+
+        Memory<byte> Slice(int from, int to) =>
+            buffer.AsMemory(((from - first) * BlockSet.BlockBytes)..Math.Min(length, (to - first) * BlockSet.BlockBytes));
+
+        ChangeKind? KindAt(int block)
+        {
+            if (hashes[block] == HashAt(there, block))
+            {
+                return null;
+            }
+
+            return hashes[block] == 0 ? ChangeKind.Zero : ChangeKind.Write;
+        }
+    }
+
+    /// <summary>A file that was truncated meanwhile reads as zeros, and the next pass reads it again.</summary>
+    private void Read(Span<byte> buffer, long offset)
+    {
+        var length = 0;
+        while (length < buffer.Length && RandomAccess.Read(file, buffer[length..], offset + length) is var read and > 0)
+        {
+            length += read;
+        }
+
+        buffer[length..].Clear();
+    }
+}

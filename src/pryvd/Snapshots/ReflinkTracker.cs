@@ -1,0 +1,120 @@
+using System.IO.Hashing;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Pryvd.Hosting;
+
+namespace Pryvd.Snapshots;
+
+/// <summary>
+/// Finds the changed blocks of large files by keeping a clone of each. The clone shares the blocks that the manifest describes,
+/// so the file system gives every block that is written afterwards a new address.
+/// </summary>
+/// <param name="folder">The folder of the clones, on the file system of the files.</param>
+internal sealed class ReflinkTracker(string folder) : IBlockTracker
+{
+    /// <summary>Smaller files are simply read.</summary>
+    public const long MinFileBytes = 4 << 20;
+
+    /// <summary>Clones end at a multiple of this size, which is the largest block size of any file system.</summary>
+    private const long Alignment = 64 << 10;
+
+    /// <summary>The ranges that the paused pass has read without cloning them. Null stands for the whole file.</summary>
+    private readonly List<(string Clone, List<ByteRange>? Ranges)> _outdated = [];
+
+    /// <summary>While the instance is paused, clones are only compared. Call <see cref="ForgetOutdated"/> afterwards.</summary>
+    public bool IsPaused { get; set; }
+
+    public BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known)
+    {
+        if (stat.Length < MinFileBytes)
+        {
+            return null;
+        }
+
+        // A file gets its clone when it changes for the first time, so files that are written once have none.
+        var name = CloneOf(path);
+        var isTracked = known is { Length: >= MinFileBytes } && known.Name == Path.GetFileName(path);
+        using var clone = isTracked ? OpenClone(name, stat) : null;
+        var ranges = clone is null ? null : Reflinks.FindUnshared(file, clone, stat.Length);
+        if (IsPaused)
+        {
+            _outdated.Add((name, ranges));
+        }
+        else if (clone is null || !TryUpdate(file, clone, stat.Length, ranges!))
+        {
+            File.Delete(name);
+        }
+
+        return ranges is null ? null : new BlockSet(ranges);
+    }
+
+    /// <summary>Removes the blocks from the clones that the manifest of the paused pass no longer describes.</summary>
+    public void ForgetOutdated()
+    {
+        foreach (var (name, ranges) in _outdated)
+        {
+            using var clone = Libc.Open(name, Libc.ReadWrite | Libc.CloseOnExec);
+            if (clone.IsInvalid || ranges?.TrueForAll(range => TryPunch(clone, range)) != true)
+            {
+                File.Delete(name);
+            }
+        }
+
+        _outdated.Clear();
+    }
+
+    /// <summary>Deletes the clones of files that no longer exist or have become small.</summary>
+    public void Prune(TreeEntry manifest)
+    {
+        var clones = Directory.GetFiles(folder).ToHashSet(StringComparer.Ordinal);
+        Keep(manifest, "");
+        foreach (var clone in clones)
+        {
+            File.Delete(clone);
+        }
+
+        void Keep(TreeEntry parent, string prefix)
+        {
+            foreach (var child in parent.Children)
+            {
+                if (child.IsFolder)
+                {
+                    Keep(child, $"{prefix}{child.Name}/");
+                }
+                else if (child is { HasContent: true, Length: >= MinFileBytes })
+                {
+                    clones.Remove(CloneOf(prefix + child.Name));
+                }
+            }
+        }
+    }
+
+    private static bool TryPunch(SafeFileHandle clone, ByteRange range) =>
+        Libc.Allocate((int)clone.DangerousGetHandle(), Libc.PunchHole, range.Start, range.End - range.Start) == 0;
+
+    /// <summary>Clones the ranges before they are read, so that any later write moves its block away from the clone.</summary>
+    private static bool TryUpdate(SafeFileHandle file, SafeFileHandle clone, long length, List<ByteRange> ranges)
+    {
+        var end = length - (length % Alignment);
+        RandomAccess.SetLength(clone, end);
+        return ranges.TrueForAll(range =>
+            range.Start >= end || Reflinks.TryClone(file, clone, range with { End = Math.Min(end, range.End) })
+        );
+    }
+
+    /// <returns>Null if the clone cannot be created, or if the file is on another file system.</returns>
+    private static SafeFileHandle? OpenClone(string name, DiskEntry stat)
+    {
+        const int ownerOnly = 0b110_000_000;
+        var clone = Libc.OpenOrCreate(name, Libc.ReadWrite | Libc.CreateIfMissing | Libc.CloseOnExec, ownerOnly);
+        if (!clone.IsInvalid && DiskFolder.StatHandle(clone).Device == stat.Device)
+        {
+            return clone;
+        }
+
+        clone.Dispose();
+        return null;
+    }
+
+    private string CloneOf(string path) => $"{folder}/{XxHash128.HashToUInt128(Encoding.Latin1.GetBytes(path)):x32}";
+}

@@ -1,0 +1,141 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Pryvd.Hosting;
+
+namespace Pryvd.Snapshots;
+
+/// <summary>A part of a file, from <paramref name="Start"/> up to but excluding <paramref name="End"/>.</summary>
+internal readonly record struct ByteRange(long Start, long End);
+
+/// <summary>Lets files share their blocks on the disk, and finds the blocks that two files no longer share.</summary>
+internal static class Reflinks
+{
+    // Requests from linux/fs.h.
+    private const uint CloneRequest = 0x40049409;
+    private const uint CloneRangeRequest = 0x4020940d;
+    private const uint MapRequest = 0xc020660b;
+
+    // Layout of struct fiemap and struct fiemap_extent, in 64-bit words.
+    private const int HeaderWords = 4;
+    private const int ExtentWords = 7;
+    private const int ExtentsPerCall = 1_024;
+    private const long FlushFirst = 1;
+
+    /// <summary>
+    /// The flags LAST, MERGED and SHARED. With any other flag, such as for compressed, inline or unwritten data, the address of
+    /// an extent does not identify its content.
+    /// </summary>
+    private const uint HarmlessFlags = 0x1 | 0x1000 | 0x2000;
+
+    /// <summary>Files are compared in regions of this size, in parallel.</summary>
+    private const long RegionBytes = 32L << 20;
+
+    /// <summary>Whether files in the folder can share blocks.</summary>
+    public static bool AreSupported(string folder)
+    {
+        // O_TMPFILE includes O_DIRECTORY, which is the bit below O_NOFOLLOW on every architecture.
+        var flags = 0x400000 | (Libc.NoFollow >> 1) | Libc.ReadWrite | Libc.CloseOnExec;
+        using var one = Libc.OpenOrCreate(folder, flags, mode: 0);
+        using var other = Libc.OpenOrCreate(folder, flags, mode: 0);
+        return !one.IsInvalid && !other.IsInvalid && DiskCalls.Clone(other, CloneRequest, one) == 0;
+    }
+
+    /// <summary>Makes a range of one file share the blocks of the same range of another.</summary>
+    /// <param name="range">A range that is not empty, aligned to the blocks of the file system.</param>
+    public static bool TryClone(SafeFileHandle from, SafeFileHandle to, ByteRange range)
+    {
+        ReadOnlySpan<long> argument = [from.DangerousGetHandle(), range.Start, range.End - range.Start, range.Start];
+        return Libc.Ioctl(to, CloneRangeRequest, MemoryMarshal.AsBytes(argument).ToArray()) == 0;
+    }
+
+    /// <summary>
+    /// Returns the ranges of a file that are not stored in the same blocks as those of a reference file. A shared block is never
+    /// overwritten, so all other ranges have equal content. This is reliable on XFS and Btrfs, within one file system.
+    /// </summary>
+    /// <exception cref="IOException">The extents cannot be read.</exception>
+    public static List<ByteRange> FindUnshared(SafeFileHandle file, SafeFileHandle reference, long length)
+    {
+        // A write to a shared block gets its new address only when it is flushed.
+        Map(file, new byte[HeaderWords * sizeof(long)], new ByteRange(0, 1), FlushFirst);
+        var regions = new List<ByteRange>[(length + RegionBytes - 1) / RegionBytes];
+        ParallelLoop.Run(regions.Length, Environment.ProcessorCount, number =>
+        {
+            var region = new ByteRange(number * RegionBytes, Math.Min(length, (number + 1) * RegionBytes));
+            regions[number] = FindUnshared(Extents(file, region), Extents(reference, region), region);
+        });
+        return [.. regions.SelectMany(ranges => ranges)];
+    }
+
+    private static List<ByteRange> FindUnshared(List<Extent> extents, List<Extent> references, ByteRange region)
+    {
+        var unshared = new List<ByteRange>();
+        var position = region.Start;
+        for (int i = 0, j = 0; i < extents.Count && j < references.Count; )
+        {
+            var (one, other) = (extents[i], references[j]);
+            var start = Math.Max(position, Math.Max(one.Start, other.Start));
+            var end = Math.Min(region.End, Math.Min(one.End, other.End));
+            if (start < end && one.Shift == other.Shift)
+            {
+                if (position < start)
+                {
+                    unshared.Add(new ByteRange(position, start));
+                }
+
+                position = end;
+            }
+
+            if (one.End <= other.End)
+            {
+                i++;
+            }
+            else
+            {
+                j++;
+            }
+        }
+
+        if (position < region.End)
+        {
+            unshared.Add(new ByteRange(position, region.End));
+        }
+
+        return unshared;
+    }
+
+    private static List<Extent> Extents(SafeFileHandle file, ByteRange region)
+    {
+        var extents = new List<Extent>();
+        var buffer = new byte[(HeaderWords + (ExtentsPerCall * ExtentWords)) * sizeof(long)];
+        for (int count = ExtentsPerCall; count == ExtentsPerCall && region.Start < region.End; )
+        {
+            count = Map(file, buffer, region, flags: 0);
+            for (var number = 0; number < count; number++)
+            {
+                var words = MemoryMarshal.Cast<byte, long>(buffer.AsSpan())[(HeaderWords + (number * ExtentWords))..];
+                var (logical, physical, length, flags) = (words[0], words[1], words[2], (uint)words[5]);
+                region = region with { Start = logical + length };
+                if ((flags & ~HarmlessFlags) == 0)
+                {
+                    extents.Add(new Extent(logical, logical + length, physical - logical));
+                }
+            }
+        }
+
+        return extents;
+    }
+
+    /// <returns>The number of extents in the buffer.</returns>
+    private static int Map(SafeFileHandle file, byte[] buffer, ByteRange range, long flags)
+    {
+        var words = MemoryMarshal.Cast<byte, long>(buffer.AsSpan());
+        ReadOnlySpan<long> header = [range.Start, range.End - range.Start, flags, (words.Length - HeaderWords) / ExtentWords];
+        header.CopyTo(words);
+        return Libc.Ioctl(file, MapRequest, buffer) == 0
+            ? (int)(words[2] >> 32)
+            : throw new IOException($"The extents of a file could not be read: {Libc.LastError()}.");
+    }
+
+    /// <param name="Shift">The address on the disk minus the offset in the file.</param>
+    private readonly record struct Extent(long Start, long End, long Shift);
+}

@@ -1,0 +1,118 @@
+using System.Diagnostics;
+
+namespace Pryvd.Snapshots;
+
+/// <summary>
+/// The messages that a sender writes besides the changes (<see cref="ChangeKind"/>). The sender starts with a keep-alive, and the
+/// receiver with the digest of its manifest.
+/// </summary>
+internal enum Signal : byte
+{
+    KeepAlive = 100,
+
+    /// <summary>The sender does not know the receiver's manifest. The receiver answers with the manifest.</summary>
+    SendManifest = 101,
+
+    /// <summary>The snapshot is complete. The digest of its content and the two times follow.</summary>
+    End = 102,
+
+    /// <summary>No snapshot was taken, but the changes so far are complete. The reason follows.</summary>
+    Failed = 103,
+}
+
+/// <summary>When a snapshot was taken.</summary>
+/// <param name="AfterMs">The snapshot contains all writes until this long after the sender started.</param>
+/// <param name="PausedMs">How long the instance was paused.</param>
+internal readonly record struct SnapshotTiming(long AfterMs, int PausedMs);
+
+/// <summary>No snapshot could be taken or copied. The message is for operators.</summary>
+internal sealed class SnapshotException(string message) : IOException(message);
+
+/// <summary>Writes messages to the other node, and keep-alives in between, so that long scans are not taken for a hang.</summary>
+internal sealed class MessageWriter(Stream output) : IDisposable
+{
+    private const int BufferBytes = 256 << 10;
+
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxLead = TimeSpan.FromMilliseconds(20);
+
+    private readonly Lock _lock = new();
+    private readonly BinaryWriter _writer = new(new BufferedStream(output, BufferBytes));
+    private string _path = "";
+    private Timer? _keepAlive;
+    private long _previousWriteAt = Stopwatch.GetTimestamp();
+
+    /// <summary>How far the writes are ahead of the rate limit.</summary>
+    private TimeSpan _lead;
+
+    /// <summary>The rate limit for file contents, or 0 for none.</summary>
+    public long BytesPerSecond { get; init; }
+
+    /// <summary>Ends a wait for the rate limit.</summary>
+    public CancellationToken Disconnected { get; set; }
+
+    public void StartKeepAlive() => _keepAlive ??= new Timer(_ => KeepAlive(), null, KeepAliveInterval, KeepAliveInterval);
+
+    public void Write(TreeChange change)
+    {
+        lock (_lock)
+        {
+            change.Write(_writer, _path);
+            _path = change.Path;
+        }
+
+        if (BytesPerSecond > 0)
+        {
+            Throttle(change.Data.Length);
+        }
+    }
+
+    /// <summary>Writes a message and flushes it.</summary>
+    public void Send(Action<BinaryWriter> write)
+    {
+        lock (_lock)
+        {
+            write(_writer);
+            _writer.Flush();
+        }
+    }
+
+    public void Send(Signal signal) => Send(writer => writer.Write((byte)signal));
+
+    public void Dispose() => _keepAlive?.Dispose();
+
+    private void Throttle(int bytes)
+    {
+        var now = Stopwatch.GetTimestamp();
+        var remaining = _lead - Stopwatch.GetElapsedTime(_previousWriteAt, now);
+        _lead = TimeSpan.FromSeconds(Math.Max(0, remaining.TotalSeconds) + ((double)bytes / BytesPerSecond));
+        _previousWriteAt = now;
+        if (_lead > MaxLead)
+        {
+            Disconnected.WaitHandle.WaitOne(_lead - MaxLead);
+        }
+    }
+
+    private void KeepAlive()
+    {
+        // The lock is busy while the other node reads slowly, and then no keep-alive is needed.
+        if (!_lock.TryEnter())
+        {
+            return;
+        }
+
+        try
+        {
+            Send(Signal.KeepAlive);
+        }
+        catch (Exception failure) when (failure is IOException or ObjectDisposedException)
+        {
+            // The next message fails in the same way, and that failure is reported.
+            Dispose();
+        }
+        finally
+        {
+            _lock.Exit();
+        }
+    }
+}

@@ -1,0 +1,296 @@
+using System.Diagnostics;
+using Pryvd.Hosting;
+
+namespace Pryvd.Snapshots;
+
+/// <summary>
+/// Takes a snapshot of a folder in use, and sends what the receiver's copy lacks. The method depends on the file system; see
+/// DESIGN.md. Nothing is sent while the writers are paused.
+/// </summary>
+internal sealed class SnapshotSender(string folder, SourceState state, string bootId) : IDisposable
+{
+    private const int MaxLivePasses = 6;
+    private const int BufferBytes = 64 << 10;
+
+    /// <summary>Estimated memory use of a buffered change, without its data.</summary>
+    private const int BytesPerChange = 300;
+
+    /// <summary>
+    /// A Btrfs snapshot without a pause can contain a new change time without all of the data of that write. Files that changed
+    /// this recently are compared again in the next snapshot.
+    /// </summary>
+    private const long SubvolumeMarginNanos = 60_000_000_000;
+
+    /// <summary>Live passes are repeated until one is this short, so that little is left for the pause.</summary>
+    private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
+
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
+    private readonly ReadJournal _journal = new(state.JournalFile, bootId);
+
+    /// <summary>The manifest of the folder at the last pass.</summary>
+    private TreeEntry _known = Manifests.Empty;
+
+    /// <summary>The manifest of the receiver's copy, once it has applied all changes so far.</summary>
+    private TreeEntry _copy = Manifests.Empty;
+
+    /// <summary>
+    /// Runs an action while the folder's writers are paused, and returns the length of the pause in milliseconds. Throws
+    /// <see cref="SnapshotException"/> if they did not stay paused until the action had finished. If null, a single pass is made,
+    /// which is a snapshot only if there are no writers.
+    /// </summary>
+    public Func<Action<CancellationToken>, int>? Pause { get; init; }
+
+    /// <inheritdoc cref="MessageWriter.BytesPerSecond"/>
+    public long BytesPerSecond { get; init; }
+
+    /// <summary>Whether the folder has no writers and is copied for the last time. Flushing it would only take time.</summary>
+    public bool IsFinal { get; init; }
+
+    /// <summary>The changes of the paused pass are kept in memory, up to this size.</summary>
+    public long MaxBufferedBytes { get; init; } = Math.Min(1L << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4);
+
+    private long ElapsedMs => (long)Stopwatch.GetElapsedTime(_startedAt).TotalMilliseconds;
+
+    /// <param name="input">From the receiver.</param>
+    /// <param name="output">To the receiver.</param>
+    /// <exception cref="IOException">No snapshot was sent.</exception>
+    public void Run(Stream input, Stream output)
+    {
+        using var stateLock = state.TryLock() ?? throw new SnapshotException("the previous snapshot is still being sent");
+        using var writer = new MessageWriter(output) { BytesPerSecond = BytesPerSecond };
+        writer.Send(Signal.KeepAlive);
+        writer.StartKeepAlive();
+        LoadState();
+        _copy = ReadCopy(new BinaryReader(new BufferedStream(input, BufferBytes)), writer);
+        var cancel = WatchReceiver(input);
+        writer.Disconnected = cancel;
+        try
+        {
+            var timing = Take(writer, cancel);
+            writer.Send(message =>
+            {
+                message.Write((byte)Signal.End);
+                message.Write(Manifests.Digest(_known, ManifestDetail.Content));
+                message.Write(timing.AfterMs);
+                message.Write(timing.PausedMs);
+            });
+        }
+        catch (SnapshotException failure)
+        {
+            // Both nodes keep the work of the live passes, so the next attempt does not repeat it.
+            state.Save(_known, bootId);
+            writer.Send(message =>
+            {
+                message.Write((byte)Signal.Failed);
+                message.Write(failure.Message);
+            });
+            throw;
+        }
+
+        state.Save(_known, bootId);
+    }
+
+    public void Dispose() => _journal.Dispose();
+
+    private void LoadState()
+    {
+        var stored = Manifests.Load(state.ManifestFile, bootId);
+        _known = stored?.Root ?? Manifests.Empty;
+        if (_journal.Replay(_known) is not { } resumed)
+        {
+            state.OpenReferences(stored?.Id);
+            return;
+        }
+
+        _known = resumed;
+        state.DeleteReferences();
+        state.Save(_known, bootId);
+    }
+
+    /// <summary>Reads the receiver's keep-alives. The token is cancelled when the receiver disconnects.</summary>
+    private static CancellationToken WatchReceiver(Stream input)
+    {
+        var disconnected = new CancellationTokenSource();
+        new Thread(Watch) { IsBackground = true }.Start();
+        return disconnected.Token;
+
+        void Watch()
+        {
+            try
+            {
+                input.CopyTo(Stream.Null);
+                disconnected.Cancel();
+            }
+            catch (Exception failure) when (failure is IOException or ObjectDisposedException)
+            {
+                disconnected.Cancel();
+            }
+        }
+    }
+
+    private TreeEntry ReadCopy(BinaryReader reader, MessageWriter writer)
+    {
+        if (Manifests.Digest(_known, ManifestDetail.Portable) == reader.ReadString())
+        {
+            return _known;
+        }
+
+        writer.Send(Signal.SendManifest);
+        return Manifests.Read(reader, ManifestDetail.Portable);
+    }
+
+    private SnapshotTiming Take(MessageWriter writer, CancellationToken cancel)
+    {
+        using var root = DiskFolder.Open(folder);
+        var before = FileStat.FromHandle(root.Handle);
+        var timing = TakeSubvolume(root, writer, cancel) ?? TakePaused(root, writer, cancel);
+
+        // A folder that was renamed meanwhile may be half deleted.
+        using var after = DiskFolder.Open(folder);
+        return before.IsSameFile(FileStat.FromHandle(after.Handle))
+            ? timing
+            : throw new IOException("the data was replaced while it was being copied");
+    }
+
+    /// <returns>Null if the file system cannot snapshot the folder.</returns>
+    private SnapshotTiming? TakeSubvolume(DiskFolder root, MessageWriter writer, CancellationToken cancel)
+    {
+        if (!Subvolumes.CanSnapshot(folder))
+        {
+            return null;
+        }
+
+        DurableFile.CreateFolder(Path.GetDirectoryName(state.References)!);
+        DurableFile.CreateFolder(state.References);
+
+        // Flush first, so that little is left to flush during the pause.
+        var (settled, afterMs) = (new FlushTimes().Flush(root, device: 0), ElapsedMs);
+        var (isTaken, pausedMs) = SnapshotSubvolume();
+        if (!isTaken)
+        {
+            return null;
+        }
+
+        settled -= pausedMs is null ? SubvolumeMarginNanos : 0;
+        using (var current = DiskFolder.Open(state.CurrentSnapshot))
+        using (var previous = Directory.Exists(state.PreviousSnapshot) ? DiskFolder.Open(state.PreviousSnapshot) : null)
+        {
+            var tracker = previous is null ? null : new SubvolumeTracker(previous);
+            var diff = new TreeDiff(writer.Write, (_, _) => settled, cancel) { Tracker = tracker, Journal = _journal };
+            _copy = _known = diff.Run(current, _known, _copy).Manifest;
+        }
+
+        DirectoryTree.Delete(state.Clones);
+        DirectoryTree.Delete(state.PreviousSnapshot);
+        Directory.Move(state.CurrentSnapshot, state.PreviousSnapshot);
+        return new SnapshotTiming(afterMs, pausedMs ?? 0);
+    }
+
+    /// <summary>
+    /// Without a pause, a Btrfs snapshot is what a power failure would leave. The pause adds the writes that programs have not
+    /// flushed. If the pause fails or ends early, the snapshot is used anyway.
+    /// </summary>
+    /// <returns>Whether there is a snapshot, and the length of the pause if it lasted long enough.</returns>
+    private (bool IsTaken, int? PausedMs) SnapshotSubvolume()
+    {
+        bool? isTaken = null;
+        int? pausedMs;
+        try
+        {
+            pausedMs = Pause?.Invoke(_ => isTaken = Subvolumes.TrySnapshot(folder, state.CurrentSnapshot));
+        }
+        catch (SnapshotException)
+        {
+            pausedMs = null;
+        }
+
+        return (isTaken ?? Subvolumes.TrySnapshot(folder, state.CurrentSnapshot), pausedMs);
+    }
+
+    private SnapshotTiming TakePaused(DiskFolder root, MessageWriter writer, CancellationToken cancel)
+    {
+        DirectoryTree.Delete(state.PreviousSnapshot);
+        var tracker = CreateTracker();
+        try
+        {
+            for (var (number, previousMs) = (1, long.MaxValue); ; number++)
+            {
+                var (startMs, flushes) = (ElapsedMs, new FlushTimes());
+                var diff = new TreeDiff(writer.Write, IsFinal ? (_, _) => 0 : flushes.Flush, cancel)
+                {
+                    Tracker = tracker,
+                    Journal = _journal,
+                    Threads = IsFinal ? Environment.ProcessorCount : TreeDiff.BackgroundThreads,
+                };
+                var result = diff.Run(root, _known, _copy);
+                _copy = _known = result.Manifest;
+                if (result.IsQuiet || Pause is null)
+                {
+                    return new SnapshotTiming(startMs, PausedMs: 0);
+                }
+
+                // Another pass is worthwhile only while the passes get clearly shorter.
+                var tookMs = ElapsedMs - startMs;
+                if (number == MaxLivePasses || tookMs < TargetPassTime.TotalMilliseconds || tookMs > previousMs * 0.75)
+                {
+                    return FinishPaused(root, flushes, tracker, writer);
+                }
+
+                previousMs = tookMs;
+            }
+        }
+        finally
+        {
+            tracker?.Prune(_known);
+        }
+    }
+
+    private SnapshotTiming FinishPaused(DiskFolder root, FlushTimes flushes, ReflinkTracker? tracker, MessageWriter writer)
+    {
+        var (changes, bytes, manifest, afterMs) = (new List<TreeChange>(), 0L, _known, ElapsedMs);
+        tracker?.IsPaused = true;
+        var pausedMs = Pause!(stop =>
+        {
+            var diff = new TreeDiff(Buffer, (_, device) => flushes.Find(device), stop)
+            {
+                Tracker = tracker,
+                Threads = Environment.ProcessorCount,
+            };
+            manifest = diff.Run(root, _known, _copy).Manifest;
+        });
+        changes.ForEach(writer.Write);
+        tracker?.ForgetOutdated();
+        _copy = _known = manifest;
+        return new SnapshotTiming(afterMs, pausedMs);
+
+        void Buffer(TreeChange change)
+        {
+            bytes += BytesPerChange + change.Data.Length;
+            if (bytes > MaxBufferedBytes)
+            {
+                throw new SnapshotException(
+                    $"the instance writes faster than its data can be sent: "
+                        + $"more than {MaxBufferedBytes >> 20} MiB changed during the last pass"
+                );
+            }
+
+            changes.Add(change with { Data = change.Data.ToArray() });
+        }
+    }
+
+    /// <returns>Null if the file system does not tell reliably which blocks are shared, or if space is short.</returns>
+    private ReflinkTracker? CreateTracker()
+    {
+        var parent = Path.GetDirectoryName(folder)!;
+        var isReliable = FileSystem.KindOf(parent) is FileSystemKind.Xfs or FileSystemKind.Btrfs;
+        if (!isReliable || !SourceState.HasSpaceForReferences(parent) || !Reflinks.AreSupported(parent))
+        {
+            state.DeleteReferences();
+            return null;
+        }
+
+        DurableFile.CreateFolder(Path.GetDirectoryName(state.References)!);
+        Directory.CreateDirectory(state.Clones);
+        return new ReflinkTracker(state.Clones);
+    }
+}

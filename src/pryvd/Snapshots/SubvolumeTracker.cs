@@ -1,0 +1,24 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Pryvd.Snapshots;
+
+/// <summary>Finds the changed blocks of large files in a Btrfs snapshot by comparing it with the previous snapshot.</summary>
+/// <param name="previous">The snapshot that the previous manifest describes.</param>
+internal sealed class SubvolumeTracker(DiskFolder previous) : IBlockTracker
+{
+    /// <summary>Smaller files are simply read.</summary>
+    private const long MinFileBytes = 1 << 20;
+
+    public BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known)
+    {
+        if (known is null || stat.Length < MinFileBytes)
+        {
+            return null;
+        }
+
+        var names = path.Split('/');
+        names[^1] = known.Name;
+        using var reference = previous.OpenBelow(names);
+        return reference is null ? null : new BlockSet(Reflinks.FindUnshared(file, reference, stat.Length));
+    }
+}

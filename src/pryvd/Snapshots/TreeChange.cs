@@ -1,0 +1,81 @@
+namespace Pryvd.Snapshots;
+
+/// <summary>The numbers are part of the protocol between nodes.</summary>
+internal enum ChangeKind : byte
+{
+    /// <summary>Deletes the entry with everything below it.</summary>
+    Remove = 1,
+
+    /// <summary>
+    /// Replaces the entry with an empty one. The offset holds the file type, the length the number of a device, and the text
+    /// the target of a symbolic link.
+    /// </summary>
+    Create = 2,
+
+    /// <summary>Replaces the entry with a hard link to the path in the text.</summary>
+    Link = 3,
+
+    /// <summary>Renames a file of the same folder, whose name is in the text, to this path.</summary>
+    Rename = 4,
+
+    Resize = 5,
+    Write = 6,
+
+    /// <summary>Turns a range into a hole.</summary>
+    Zero = 7,
+
+    SetMetadata = 8,
+}
+
+/// <summary>One step that brings a copy of a folder closer to its original.</summary>
+/// <param name="Path">Relative to the top folder, with one character per byte. Empty for the top folder itself.</param>
+internal readonly record struct TreeChange(ChangeKind Kind, string Path, long Offset = 0, long Length = 0, string Text = "")
+{
+    /// <summary>The content for <see cref="ChangeKind.Write"/>. The buffer is reused after the change has been handled.</summary>
+    public ReadOnlyMemory<byte> Data { get; init; }
+
+    public FileMetadata Metadata { get; init; }
+
+    /// <summary>Reads the rest of a change whose kind has been read.</summary>
+    /// <param name="previousPath">The path of the previous change, which is not repeated.</param>
+    /// <param name="buffer">Receives the data. It has the size of a chunk.</param>
+    public static TreeChange Read(BinaryReader reader, ChangeKind kind, string previousPath, byte[] buffer)
+    {
+        var path = reader.ReadBoolean() ? previousPath : reader.ReadString();
+        var change = new TreeChange(kind, path, reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt64(), reader.ReadString());
+        if (change.Offset < 0 || change.Length < 0 || (kind == ChangeKind.Write && change.Length > buffer.Length))
+        {
+            throw new InvalidDataException("The other node sent a malformed change.");
+        }
+
+        switch (kind)
+        {
+            case ChangeKind.Write:
+                reader.BaseStream.ReadExactly(buffer, 0, (int)change.Length);
+                return change with { Data = buffer.AsMemory(0, (int)change.Length) };
+            case ChangeKind.SetMetadata:
+                return change with { Metadata = FileMetadata.Read(reader) };
+            default:
+                return change;
+        }
+    }
+
+    public void Write(BinaryWriter writer, string previousPath)
+    {
+        writer.Write((byte)Kind);
+        writer.Write(Path == previousPath);
+        if (Path != previousPath)
+        {
+            writer.Write(Path);
+        }
+
+        writer.Write7BitEncodedInt64(Offset);
+        writer.Write7BitEncodedInt64(Length);
+        writer.Write(Text);
+        writer.Write(Data.Span);
+        if (Kind == ChangeKind.SetMetadata)
+        {
+            Metadata.Write(writer);
+        }
+    }
+}

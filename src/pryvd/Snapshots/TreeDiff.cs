@@ -1,0 +1,266 @@
+namespace Pryvd.Snapshots;
+
+/// <summary>The result of one pass over a folder.</summary>
+/// <param name="Manifest">Describes what was read, and therefore the copy once the changes are applied.</param>
+/// <param name="IsQuiet">Whether nothing had changed since the previous manifest. The manifest then describes the folder at the
+/// start of the pass, although its writers were not paused.</param>
+internal sealed record PassResult(TreeEntry Manifest, bool IsQuiet);
+
+/// <summary>
+/// One pass over a folder, which emits the changes that turn a copy into what the pass has read. The folder may change meanwhile;
+/// the next pass finds whatever this one has missed.
+/// </summary>
+/// <param name="emit">Receives the changes in the order in which they must be applied, one at a time.</param>
+/// <param name="settledBefore">See <see cref="TreeScanner"/>.</param>
+internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, long> settledBefore, CancellationToken cancel)
+{
+    private readonly Lock _emitLock = new();
+
+    /// <summary>The first path of each file with hard links, and whether its copy is now another inode.</summary>
+    private readonly Dictionary<FileIdentity, (string Path, bool IsNew)> _firstNames = [];
+
+    private long _changes;
+    private bool _sawChange;
+
+    /// <summary>Null to read changed files completely.</summary>
+    public IBlockTracker? Tracker { get; init; }
+
+    /// <summary>Records the files that were read, or null.</summary>
+    public ReadJournal? Journal { get; init; }
+
+    /// <summary>Half of the processors, because the running instances need the rest.</summary>
+    public static int BackgroundThreads => Math.Max(1, Environment.ProcessorCount / 2);
+
+    public int Threads { get; init; } = BackgroundThreads;
+
+    /// <param name="known">The previous manifest of this folder.</param>
+    /// <param name="copy">The manifest of the copy. The pass is fastest if this is the same object.</param>
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    public PassResult Run(DiskFolder root, TreeEntry known, TreeEntry copy)
+    {
+        var scanner = new TreeScanner(settledBefore, Threads, cancel);
+        var found = scanner.Scan(root, known);
+        var manifest = IsSame(found, copy) ? known : VisitFolder(root, "", found, copy);
+        return new PassResult(manifest, !scanner.SawChange && !_sawChange);
+    }
+
+    private static bool IsSame(ScannedEntry found, TreeEntry? copy) => found.Stat is null && ReferenceEquals(found.Known, copy);
+
+    private static string Join(string folder, string name) => folder.Length == 0 ? name : $"{folder}/{name}";
+
+    private void Emit(TreeChange change)
+    {
+        lock (_emitLock)
+        {
+            _changes++;
+            emit(change);
+        }
+    }
+
+    private TreeEntry VisitFolder(DiskFolder folder, string path, ScannedEntry found, TreeEntry? copy)
+    {
+        var changesBefore = _changes;
+        if (copy is not { IsFolder: true })
+        {
+            Emit(new TreeChange(ChangeKind.Create, path, DiskEntry.FolderKind));
+            copy = null;
+        }
+
+        var children = found.Children ?? Array.ConvertAll(found.Entry.Children, ScannedEntry.Unchanged);
+        var copies = Match(path, children, found.Known, copy?.Children ?? []);
+        var entries = new List<TreeEntry>(children.Length);
+        for (var number = 0; number < children.Length; number++)
+        {
+            var (child, childCopy) = (children[number], copies[number]);
+            if (IsSame(child, childCopy))
+            {
+                entries.Add(child.Entry);
+            }
+            else if (Visit(folder, Join(path, child.Entry.Name), child, childCopy) is { } entry)
+            {
+                entries.Add(entry);
+            }
+            else
+            {
+                _sawChange = true;
+                Emit(new TreeChange(ChangeKind.Remove, Join(path, child.Entry.Name)));
+            }
+        }
+
+        // An entry that vanished may return with a renamed parent, which does not alter this folder's change time.
+        var result = found.Entry with
+        {
+            Children = [.. entries],
+            Changed = entries.Count == children.Length ? found.Entry.Changed : 0,
+        };
+        return Finish(path, result, copy, changesBefore);
+    }
+
+    /// <summary>
+    /// Returns the copy's entry for each child, and deletes the other entries of the copy. A file that was renamed within the
+    /// folder is renamed in the copy, and gets its previous entry as the known one.
+    /// </summary>
+    private TreeEntry?[] Match(string path, ScannedEntry[] children, TreeEntry? known, TreeEntry[] copies)
+    {
+        var matches = new TreeEntry?[children.Length];
+        var vanished = new Dictionary<ulong, (TreeEntry Known, TreeEntry Copy)>();
+        var number = 0;
+        foreach (var copy in copies)
+        {
+            while (number < children.Length && string.CompareOrdinal(children[number].Entry.Name, copy.Name) < 0)
+            {
+                number++;
+            }
+
+            if (number < children.Length && children[number].Entry.Name == copy.Name)
+            {
+                matches[number] = copy;
+                continue;
+            }
+
+            var previous = copy.HasContent ? known?.Child(copy.Name) : null;
+            if (previous is not { HasContent: true } || !vanished.TryAdd(previous.Inode, (previous, copy)))
+            {
+                Emit(new TreeChange(ChangeKind.Remove, Join(path, copy.Name)));
+            }
+        }
+
+        for (number = 0; number < children.Length && vanished.Count > 0; number++)
+        {
+            var child = children[number];
+            var isNewFile = matches[number] is null && child is { Known: null, Stat: { IsFile: true, Links: 1 } };
+            if (isNewFile && vanished.Remove(child.Entry.Inode, out var previous))
+            {
+                Emit(new TreeChange(ChangeKind.Rename, Join(path, child.Entry.Name), Text: previous.Copy.Name));
+                matches[number] = previous.Copy;
+                children[number] = child with { Known = previous.Known };
+            }
+        }
+
+        foreach (var (_, copy) in vanished.Values)
+        {
+            Emit(new TreeChange(ChangeKind.Remove, Join(path, copy.Name)));
+        }
+
+        return matches;
+    }
+
+    /// <returns>Null if the entry has vanished since the scan.</returns>
+    private TreeEntry? Visit(DiskFolder folder, string path, ScannedEntry found, TreeEntry? copy)
+    {
+        cancel.ThrowIfCancellationRequested();
+        if (found.Entry.IsFolder)
+        {
+            using var inner = folder.OpenFolder(found.Entry.Name);
+            var isFolder = inner is not null && DiskFolder.StatHandle(inner.Handle).IsFolder;
+            return isFolder ? VisitFolder(inner!, path, found, copy) : null;
+        }
+
+        FileIdentity? linked = found.Stat is { Links: > 1 } stat
+            ? new FileIdentity(stat.Device, stat.Inode, found.Entry.Kind, stat.NodeDevice, found.Entry.Target)
+            : null;
+        if (linked is not null && _firstNames.TryGetValue(linked.Value, out var first))
+        {
+            if (first.IsNew || copy?.FirstPath != first.Path)
+            {
+                Emit(new TreeChange(ChangeKind.Link, path, Text: first.Path));
+            }
+
+            var length = found.Entry.Kind == DiskEntry.FileKind ? 0 : found.Entry.Length;
+            return found.Entry with { FirstPath = first.Path, Length = length, Hashes = [] };
+        }
+
+        // The copy of a further name shares its inode with another path, so it cannot be updated in place.
+        var reusable = CanUpdate(copy, found.Entry) ? copy : null;
+        var entry =
+            found.Entry.Kind == DiskEntry.FileKind
+                ? VisitFile(folder, path, found, reusable)
+                : VisitSpecial(path, found.Entry, reusable);
+        if (linked is not null && entry is not null)
+        {
+            _firstNames[linked.Value] = (path, reusable is null);
+        }
+
+        return entry;
+    }
+
+    private static bool CanUpdate(TreeEntry? copy, TreeEntry entry) =>
+        copy is { FirstPath.Length: 0 }
+        && copy.Kind == entry.Kind
+        && (copy.HasContent || (copy.Target == entry.Target && copy.Length == entry.Length));
+
+    /// <summary>Visits a symbolic link, named pipe, socket or device.</summary>
+    private TreeEntry? VisitSpecial(string path, TreeEntry entry, TreeEntry? copy)
+    {
+        if (entry is { Kind: DiskEntry.LinkKind, Target.Length: 0 })
+        {
+            return null;
+        }
+
+        var changesBefore = _changes;
+        if (copy is null)
+        {
+            Emit(new TreeChange(ChangeKind.Create, path, entry.Kind, entry.Length, entry.Target));
+        }
+
+        return Finish(path, entry with { FirstPath = "" }, copy, changesBefore);
+    }
+
+    private TreeEntry? VisitFile(DiskFolder folder, string path, ScannedEntry found, TreeEntry? copy)
+    {
+        var changesBefore = _changes;
+        var known = found.Known is { HasContent: true } ? found.Known : null;
+        var isKnown = ReferenceEquals(known, found.Entry);
+        if (isKnown && copy?.Length == known!.Length && FileDiff.AreEqual(known.Hashes, copy.Hashes))
+        {
+            return Finish(path, known, copy, changesBefore);
+        }
+
+        using var file = folder.Read(found.Entry.Name);
+        if (file is null || !DiskFolder.StatHandle(file).IsFile)
+        {
+            return null;
+        }
+
+        FileDiff.AwaitWriters(file);
+        var stat = DiskFolder.StatHandle(file);
+        if (copy is null)
+        {
+            Emit(new TreeChange(ChangeKind.Create, path, DiskEntry.FileKind));
+        }
+
+        if (stat.Length != (copy?.Length ?? 0))
+        {
+            Emit(new TreeChange(ChangeKind.Resize, path, Length: stat.Length));
+        }
+
+        var isCurrent = found.Entry.IsCurrent(stat);
+        var suspects = isKnown && isCurrent ? new BlockSet() : Tracker?.FindChanged(path, file, stat, known);
+        var hashes = new FileDiff(path, file, stat, known, copy?.Hashes ?? [], suspects, Emit).Run(Threads, cancel);
+        isCurrent &= found.Entry.IsCurrent(DiskFolder.StatHandle(file));
+        _sawChange |= !isCurrent;
+        var entry = found.Entry with
+        {
+            FirstPath = "",
+            Length = stat.Length,
+            Hashes = hashes,
+            Changed = isCurrent ? found.Entry.Changed : 0,
+        };
+        Journal?.Add(path, entry);
+        return Finish(path, entry, copy, changesBefore);
+    }
+
+    /// <summary>Sets the metadata last, because the other changes alter times, mode bits and capabilities.</summary>
+    private TreeEntry Finish(string path, TreeEntry entry, TreeEntry? copy, long changesBefore)
+    {
+        if (_changes != changesBefore || copy?.Metadata != entry.Metadata || copy.Name != entry.Name)
+        {
+            Emit(new TreeChange(ChangeKind.SetMetadata, path) { Metadata = entry.Metadata });
+        }
+
+        return entry;
+    }
+
+    /// <summary>Includes the kind of the file, because an inode can be reused during a pass.</summary>
+    private readonly record struct FileIdentity(uint Device, ulong Inode, uint Kind, ulong NodeDevice, string Target);
+}

@@ -1,0 +1,56 @@
+namespace Pryvd.Snapshots;
+
+/// <summary>
+/// Describes a file, or a folder with everything below it. The entry of a top folder is called a manifest. Entries are
+/// immutable, and a new manifest shares its unchanged entries with the previous one.
+/// </summary>
+/// <param name="Name">One character per byte. The name of a top folder is empty.</param>
+/// <param name="Kind">The file type bits of the mode.</param>
+internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
+{
+    /// <summary>The length of a file, or the number of a device.</summary>
+    public long Length { get; init; }
+
+    /// <summary>The target of a symbolic link.</summary>
+    public string Target { get; init; } = "";
+
+    /// <summary>For a further name of a file with hard links: the path of its first name, which describes the content.</summary>
+    public string FirstPath { get; init; } = "";
+
+    /// <summary>The hashes of a file's blocks, by chunk. The element of a chunk that is all zeros is null.</summary>
+    public ulong[]?[] Hashes { get; init; } = [];
+
+    /// <summary>The entries of a folder, sorted by name.</summary>
+    public TreeEntry[] Children { get; init; } = [];
+
+    public ulong Inode { get; init; }
+
+    /// <summary>
+    /// The change time (ctime) in nanoseconds, or 0 if the entry was read so soon after a change that a further change might not
+    /// alter that time.
+    /// </summary>
+    public long Changed { get; init; }
+
+    public bool IsFolder => Kind == DiskEntry.FolderKind;
+
+    /// <summary>Whether this is the first name of a regular file.</summary>
+    public bool HasContent => Kind == DiskEntry.FileKind && FirstPath.Length == 0;
+
+    /// <summary>Whether the file or folder has certainly not changed since this entry was read.</summary>
+    public bool IsCurrent(DiskEntry stat) =>
+        Changed != 0 && Changed == stat.Changed && Inode == stat.Inode && Kind == (stat.Mode & DiskEntry.KindBits);
+
+    public TreeEntry? Child(string name)
+    {
+        var index = Children.AsSpan().BinarySearch(new NameKey(name));
+        return index >= 0 ? Children[index] : null;
+    }
+
+    /// <summary>Returns the entry at a path below this folder, or null.</summary>
+    public TreeEntry? Find(string path) => path.Split('/').Aggregate((TreeEntry?)this, (folder, name) => folder?.Child(name));
+
+    private readonly struct NameKey(string name) : IComparable<TreeEntry>
+    {
+        public int CompareTo(TreeEntry? other) => string.CompareOrdinal(name, other!.Name);
+    }
+}

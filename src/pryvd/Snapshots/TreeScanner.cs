@@ -1,0 +1,154 @@
+namespace Pryvd.Snapshots;
+
+/// <summary>What a scan found at one path.</summary>
+/// <param name="Known">The entry of the previous manifest, or null.</param>
+/// <param name="Entry">The present entry, without its hashes and children unless it is <paramref name="Known"/>.</param>
+/// <param name="Stat">Null if nothing at or below the path has changed or has hard links.</param>
+/// <param name="Children">The entries of a folder that has a <paramref name="Stat"/>.</param>
+internal readonly record struct ScannedEntry(TreeEntry? Known, TreeEntry Entry, DiskEntry? Stat, ScannedEntry[]? Children)
+{
+    public static ScannedEntry Unchanged(TreeEntry known) => new(known, known, null, null);
+}
+
+/// <summary>
+/// Finds the entries of a folder that have changed since a manifest was made, by their inodes and change times. It reads no file
+/// contents, and lists only the folders that have changed.
+/// </summary>
+/// <param name="settledBefore">Returns the time, in nanoseconds, before which a change must lie so that every further change to
+/// a file in the folder alters the change time.</param>
+internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, int threads, CancellationToken cancel)
+{
+    /// <summary>Below this depth only large folders are scanned in parallel, which bounds the stack.</summary>
+    private const int MaxParallelDepth = 4;
+
+    private const int LargeFolderEntries = 1_000;
+    private const long NanosPerSecond = 1_000_000_000;
+
+    /// <summary>Whether any entry differed from the manifest or could not be trusted.</summary>
+    public bool SawChange { get; private set; }
+
+    public ScannedEntry Scan(DiskFolder root, TreeEntry known) => ScanFolder(root, "", known, depth: 0)!.Value;
+
+    private ScannedEntry? ScanFolder(DiskFolder folder, string name, TreeEntry? known, int depth)
+    {
+        if (depth > Manifests.MaxDepth)
+        {
+            throw new IOException($"Its folders are nested more than {Manifests.MaxDepth} levels deep.");
+        }
+
+        var stat = DiskFolder.StatHandle(folder.Handle);
+        if (!stat.IsFolder)
+        {
+            SawChange = true;
+            return null;
+        }
+
+        var limit = settledBefore(folder, stat.Device);
+        var isCurrent = known?.IsCurrent(stat) == true;
+        var entry = isCurrent ? known! : Describe(folder, ".", stat, limit) with { Name = name };
+        var knownChildren = known?.Children ?? [];
+        var added = isCurrent ? [] : AddedNames(folder, knownChildren);
+        var found = new ScannedEntry?[knownChildren.Length + added.Count];
+        var isParallel = depth < MaxParallelDepth || found.Length > LargeFolderEntries;
+        ParallelLoop.Run(found.Length, isParallel ? threads : 1, number =>
+        {
+            var child = number < knownChildren.Length ? knownChildren[number] : null;
+            found[number] = ScanChild(folder, child?.Name ?? added[number - knownChildren.Length], child, limit, depth);
+        });
+        if (isCurrent && Array.TrueForAll(found, child => child is { Stat: null }))
+        {
+            return ScannedEntry.Unchanged(known!);
+        }
+
+        return new ScannedEntry(known, entry, stat, Merge(found, knownChildren.Length));
+    }
+
+    private ScannedEntry? ScanChild(DiskFolder folder, string name, TreeEntry? known, long limit, int depth)
+    {
+        cancel.ThrowIfCancellationRequested();
+        if (folder.Stat(name) is not { } stat)
+        {
+            SawChange = true;
+            return null;
+        }
+
+        if (stat.IsFolder)
+        {
+            using var inner = folder.OpenFolder(name);
+            if (inner is not null)
+            {
+                return ScanFolder(inner, name, known, depth + 1);
+            }
+
+            SawChange = true;
+            return null;
+        }
+
+        if (known?.IsCurrent(stat) != true)
+        {
+            return new ScannedEntry(known, Describe(folder, name, stat, limit), stat, null);
+        }
+
+        // Which name of a file comes first can change without any change to the file.
+        return stat.Links > 1 ? new ScannedEntry(known, known, stat, null) : ScannedEntry.Unchanged(known);
+    }
+
+    private TreeEntry Describe(DiskFolder folder, string name, DiskEntry stat, long limit)
+    {
+        SawChange = true;
+
+        // A time without a fraction suggests a file system that stores only whole seconds.
+        var latestChange = stat.Changed + (stat.Changed % NanosPerSecond == 0 ? 2 * NanosPerSecond : 0);
+        return new TreeEntry(name, stat.Mode & DiskEntry.KindBits, FileMetadata.Read(folder, name, stat))
+        {
+            Length = stat.IsFile ? stat.Length : (long)stat.NodeDevice,
+            Target = stat.IsLink ? folder.ReadLink(name) : "",
+            Inode = stat.Inode,
+            Changed = latestChange < limit ? stat.Changed : 0,
+        };
+    }
+
+    private static List<string> AddedNames(DiskFolder folder, TreeEntry[] known)
+    {
+        // A set, because a folder that changes while it is read can return a name twice.
+        var names = folder.Names().ToHashSet(StringComparer.Ordinal);
+        names.ExceptWith(known.Select(child => child.Name));
+        return [.. names.Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Merges the two sorted parts of the array, and drops the entries that have vanished.</summary>
+    private static ScannedEntry[] Merge(ScannedEntry?[] found, int firstLength)
+    {
+        var merged = new List<ScannedEntry>(found.Length);
+        var second = firstLength;
+        foreach (var item in found.AsSpan(0, firstLength))
+        {
+            if (item is { } child)
+            {
+                AddSecondUpTo(child.Entry.Name);
+                merged.Add(child);
+            }
+        }
+
+        AddSecondUpTo(null);
+        return [.. merged];
+
+        void AddSecondUpTo(string? name)
+        {
+            for (; second < found.Length; second++)
+            {
+                if (found[second] is not { } next)
+                {
+                    continue;
+                }
+
+                if (name is not null && string.CompareOrdinal(next.Entry.Name, name) > 0)
+                {
+                    return;
+                }
+
+                merged.Add(next);
+            }
+        }
+    }
+}

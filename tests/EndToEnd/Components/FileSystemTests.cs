@@ -1,0 +1,138 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json;
+using EndToEnd.Faults.Lab;
+using EndToEnd.Harness;
+using Pryvd.Tests.House;
+using Pryvd.Tests.Snapshots;
+using Xunit.Abstractions;
+
+namespace EndToEnd.Components;
+
+/// <summary>S8: standbys, backups and moves between nodes with different file systems.</summary>
+public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(output)
+{
+    private const string Python = "/usr/bin/python3";
+
+    private static readonly string Script = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    [LabFact("mkfs.btrfs", "mkfs.xfs", "restic")]
+    [Trait("requirement", "S8")]
+    public async Task S8_a_node_is_put_on_Btrfs_and_its_data_is_intact_in_standbys_backups_and_moves()
+    {
+        var (disk, xfs) = (Own(new PrivateDisk("ext4", megabytes: 3_000)), Own(new PrivateDisk("xfs")));
+        var first = Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter });
+        var second = Nodes.Add(habitat: new Habitat { Disk = xfs.Shared, CommandPrefix = xfs.Enter });
+        await Task.WhenAll(first.StartAsync(), second.StartAsync());
+        var token = await Nodes.InitAsync();
+        var file = first.PathOf("db.yaml");
+        await File.WriteAllTextAsync(
+            file,
+            $"component: db\ncommand: [{Python}, {Script}, write, sqlite-wal, .]\nstandby: 2s\nstop: {{ grace: 100ms }}\n"
+        );
+        (await first.Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
+        (await first.Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
+        await Until.Holds("it writes", () => Task.FromResult(Acknowledged(HomeOn(first)) > 0), Timeout);
+
+        await PutOnBtrfsAsync(first, disk);
+
+        (await second.JoinAsync(first, token)).Ok();
+        await RequireStandbysAsync(second);
+        Assert.True(Directory.Exists($"{first.DataDir}/homes/.snapshots/db:0/previous"), "no Btrfs snapshot was taken");
+
+        (await first.Cli("backup", "setup", first.PathOf("backups"))).Ok();
+        var saved = Acknowledged(HomeOn(first));
+        (await first.Cli("backup", "create", "db/0", "--timeout", "50s")).Ok();
+        (await first.Cli("backup", "restore", "db/0", "--yes", "--timeout", "50s")).Ok();
+        Assert.True(await RequireStandbysAsync(second) >= saved);
+        Assert.Equal("256", Shell.Run("stat", "-c", "%i", HomeOn(first)).Trim());
+
+        var beforeMove = Acknowledged(HomeOn(first));
+        (await first.Cli("component", "move", "db/0", "--timeout", "50s")).Ok();
+        Assert.True(await RequireStandbysAsync(first) >= beforeMove);
+        await Until.Holds(
+            "the snapshots of the previous home are deleted",
+            () => Task.FromResult(Directory.GetFileSystemEntries($"{first.DataDir}/homes/.snapshots").Length == 0),
+            Timeout
+        );
+    }
+
+    private static string HomeOn(Node node) => $"{node.DataDir}/homes/db/0";
+
+    private static int Acknowledged(string home) => File.Exists($"{home}/acked") ? File.ReadAllLines($"{home}/acked").Length : 0;
+
+    private static async Task PutOnBtrfsAsync(Node node, PrivateDisk disk)
+    {
+        var fstab = node.PathOf("fstab");
+        Task<CommandResult> RunAsync(params string[] more) =>
+            PryvdProgram.RunAsync(
+                ["node", "use-btrfs", "--data-dir", node.DataDir, "--fstab", fstab, "--yes", .. more],
+                commandPrefix: disk.Enter
+            );
+
+        (await RunAsync("--size", "1GiB")).Refused(1, "in use by another pryvd");
+        await node.TerminateAsync();
+        (await RunAsync("--size", "1GiB")).Refused(1, "Processes are still using");
+        NodeProcesses.KillAll(node);
+        var written = Acknowledged(HomeOn(node));
+        (await RunAsync("--size", "1MiB")).Refused(1, "Use a larger --size");
+        (await RunAsync("--device", node.PathOf("db.yaml"))).Refused(1, "not a disk");
+
+        (await RunAsync("--size", "1500MiB")).Ok();
+
+        Assert.Equal(written, Acknowledged(HomeOn(node)));
+        Assert.Equal("256", Shell.Run("stat", "-c", "%i", HomeOn(node)).Trim());
+        Assert.False(Directory.Exists($"{node.DataDir}/homes.before-btrfs"));
+
+        // As after a reboot. The image keeps all its blocks, so a full disk below it cannot fail a write.
+        Shell.Run(disk.Enter[0], [disk.Enter[1], "umount", $"{node.DataDir}/homes"]);
+        Shell.Run(disk.Enter[0], [disk.Enter[1], "mount", "--all", "--fstab", fstab]);
+        var blocks = long.Parse(Shell.Run("stat", "-c", "%b", $"{node.DataDir}/homes.img"), CultureInfo.InvariantCulture);
+        Assert.True(blocks * 512 >= 1_500L << 20, "the image has holes");
+        await node.StartAsync();
+        await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(HomeOn(node)) > written), Timeout);
+    }
+
+    /// <summary>Waits for two new standbys, and opens the last.</summary>
+    /// <returns>The number of writes in it.</returns>
+    private async Task<int> RequireStandbysAsync(Node node)
+    {
+        var (folder, copy) = ($"{node.DataDir}/homes/db/0.standby", Nodes[0].PathOf("copy"));
+        for (var (round, after) = (0, Now); round < 2; round++)
+        {
+            await Until.Holds("a round is complete", () => Task.FromResult(ReadComplete(folder)?.MomentMs > after), Timeout);
+            after = ReadComplete(folder)!.Value.MomentMs;
+        }
+
+        // A tree that is still the complete one after it was copied has not changed meanwhile.
+        (string Tree, long MomentMs)? complete;
+        do
+        {
+            complete = ReadComplete(folder);
+            Shell.Run("rm", "-rf", copy);
+            Shell.TryRun("cp", "-a", $"{folder}/{complete!.Value.Tree}", copy);
+        } while (ReadComplete(folder) != complete);
+
+        using var check = Process.Start(
+            new ProcessStartInfo(Python, [Script, "check", "sqlite-wal", copy]) { RedirectStandardOutput = true }
+        )!;
+        var result = await check.StandardOutput.ReadToEndAsync();
+        await check.WaitForExitAsync();
+        Assert.True(check.ExitCode == 0, $"the standby on {node.Name} is broken: {result}");
+        return int.Parse(result, CultureInfo.InvariantCulture);
+    }
+
+    private static (string Tree, long MomentMs)? ReadComplete(string folder)
+    {
+        if (!File.Exists($"{folder}/whole"))
+        {
+            return null;
+        }
+
+        using var state = JsonDocument.Parse(File.ReadAllBytes($"{folder}/whole"));
+        return (state.RootElement.GetProperty("Tree").GetString()!, state.RootElement.GetProperty("MomentMs").GetInt64());
+    }
+}
