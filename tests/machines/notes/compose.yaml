@@ -7,12 +7,14 @@ x-pryvd:
 services:
   web:
     image: localhost/notes:1
+    restart: unless-stopped
     command: httpd -f -p 8000 -h /www
     stop_signal: SIGKILL
     depends_on:
       db: { condition: service_healthy }
   db:
     image: localhost/notes:1
+    restart: unless-stopped
     command: database
     user: "999"
     volumes: ["db:/var/lib/postgresql"]
