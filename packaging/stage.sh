@@ -22,7 +22,7 @@ put 644 "$common/pryvd-guard.service" /usr/lib/systemd/system/pryvd-guard.servic
 put 644 "$common/pryvd.sysusers" /usr/lib/sysusers.d/pryvd.conf
 put 644 "$common/pryvd.tmpfiles" /usr/lib/tmpfiles.d/pryvd.conf
 put 644 "$common/pryvd.yaml" /etc/pryvd/pryvd.yaml
-for page in first-day glossary components daily data copies import https metrics alerts recovery operating \
+for page in first-day storage deploying network glossary components daily data copies import https metrics alerts recovery operating \
     dashboard access nodes logs notifications variables settings upgrading maintenance users jobs backups uninstalling contexts api limits; do
     put 644 "$here/../docs/$page.md" "/usr/share/doc/pryvd/$page.md"
 done
