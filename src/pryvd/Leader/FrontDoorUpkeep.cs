@@ -138,7 +138,9 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
         _retryDelay = isChanged ? FirstRetryDelay : 2 * _retryDelay;
     }
 
-    /// <summary>There are no extra checks after a failed request, because certificate authorities limit failed requests.</summary>
+    /// <summary>
+    /// There are no extra checks after a failed request, because certificate authorities limit failed requests.
+    /// </summary>
     private bool IsRetryDue(ClusterState state)
     {
         if (_retryDelay > MaxRetryDelay || clock.GetElapsedTime(_lastCheck) < _retryDelay)

@@ -8,7 +8,9 @@ namespace Pryvd.Model;
 /// <param name="Detail">The certificate authority's error, or empty.</param>
 public sealed record CertificateStatus(string Host, string State, long ExpiresMs, string Detail)
 {
-    /// <summary>The variable in which the component 'certificates' stores a line "HOST STATE SECONDS DETAIL" for each name.</summary>
+    /// <summary>
+    /// The variable in which the component 'certificates' stores a line "HOST STATE SECONDS DETAIL" for each name.
+    /// </summary>
     public const string Key = "https.status";
 
     public const string Ok = "ok";

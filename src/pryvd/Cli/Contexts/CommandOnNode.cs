@@ -62,7 +62,9 @@ internal static class CommandOnNode
         return ssh.ExitCode;
     }
 
-    /// <summary>Returns the arguments for the node. A key file stays on this machine, and its content goes to standard input.</summary>
+    /// <summary>
+    /// Returns the arguments for the node. A key file stays on this machine, and its content goes to standard input.
+    /// </summary>
     private static (List<string> Arguments, string? KeyFile) Arguments(IReadOnlyList<Token> tokens)
     {
         var arguments = new List<string>();

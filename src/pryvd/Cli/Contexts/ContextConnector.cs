@@ -4,7 +4,9 @@ using Pryvd.Cli.Client;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>Connects over ssh to a node of a context, preferably one with a quorum, and records the nodes that it lists.</summary>
+/// <summary>
+/// Connects over ssh to a node of a context, preferably one with a quorum, and records the nodes that it lists.
+/// </summary>
 /// <param name="saved">The address with which the context was added.</param>
 /// <param name="timeout">The time for the whole command, or null to wait as long as ssh does.</param>
 internal sealed class ContextConnector(

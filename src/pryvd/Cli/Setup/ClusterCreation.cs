@@ -7,7 +7,9 @@ using Pryvd.Specs.Units;
 
 namespace Pryvd.Cli.Setup;
 
-/// <summary>Creates a cluster on machines that <paramref name="setup"/> prepares, or completes one that an earlier run began.</summary>
+/// <summary>
+/// Creates a cluster on machines that <paramref name="setup"/> prepares, or completes one that an earlier run began.
+/// </summary>
 internal sealed class ClusterCreation(Call call, MachineSetup setup, string name)
 {
     private const string KeyOnNode = "/var/lib/pryvd/recovery.key";
@@ -16,7 +18,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     private static readonly TimeSpan VotersTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <returns>The id of the cluster, and the local file with its recovery key, or null if the key was taken elsewhere.</returns>
+    /// <returns>The cluster's id, and the local file with its recovery key, or null if the key was taken elsewhere.</returns>
     public async Task<(string ClusterId, string? KeyFile)> RunAsync(bool withNetwork)
     {
         var contexts = ContextFile.Read(call.Terminal);
@@ -60,7 +62,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         {
             setup.AddProblem(
                 node.Machine.Host,
-                $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there, or use another machine."
+                $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there first."
             );
         }
 

@@ -135,7 +135,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         var accounts = _nodes
             .Where(node => node.Machine.UsesSudo)
             .GroupBy(node => node.User, node => node.Machine.Host)
-            .Select(same => $"On {Lines.Names([.. same])}, {same.Key} joins the group pryvd, which has full control of the cluster.");
+            .Select(same => $"On {Lines.Names([.. same])}, {same.Key} joins the group pryvd, which controls the cluster.");
         await Question.Confirm(call, call.Value(options.Yes), string.Join('\n', [.. installs, .. accounts, outcome]));
 
         var errors = await Task.WhenAll(_nodes.Select(node => TryInstallAsync(node, plans[node])));
@@ -231,7 +231,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         }
     }
 
-    /// <summary>Returns the error instead of throwing it, so that the other machines finish and all errors are reported.</summary>
+    /// <summary>Returns the error, so that the other machines finish and all errors are reported.</summary>
     private async Task<string?> TryInstallAsync(NewNode node, InstallPlan plan)
     {
         try

@@ -35,7 +35,7 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
 
     /// <summary>Runs a script and returns its output.</summary>
     /// <param name="what">The action, as in "could not install packages".</param>
-    /// <param name="input">The script's standard input. Secrets are passed this way, because other users can see arguments.</param>
+    /// <param name="input">The script's standard input. Use it for secrets, because other users can see arguments.</param>
     /// <exception cref="CliException">The script or the connection failed.</exception>
     public async Task<string> RunAsync(string what, string script, Stream? input = null)
     {

@@ -19,7 +19,7 @@ internal sealed class SetupOptions
     public Option<string[]> Packages { get; } =
         new("--package")
         {
-            Description = "The deb or rpm of pryvd; may be repeated [default: the newest in . or out, where 'make deb rpm' puts them]",
+            Description = "The deb or rpm of pryvd; may be repeated [default: the newest in the folder . or out]",
             HelpName = "FILE",
         };
 

@@ -65,7 +65,7 @@ internal static class ClusterCreate
         if (keyFile is not null)
         {
             yield return $"Recovery key: {keyFile}";
-            yield return "  Only this key unlocks the cluster's secrets if all voters are lost. Put a copy in your password store.";
+            yield return "  Only this key unlocks the cluster's secrets if all voters are lost. Keep a copy in a safe place.";
         }
 
         yield return "Next: 'pryvd https enable EMAIL', 'pryvd component apply compose.yaml' and 'pryvd backup setup PLACE'.";

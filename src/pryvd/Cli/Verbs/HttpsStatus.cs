@@ -44,7 +44,7 @@ internal static class HttpsStatus
                 call.Output.Print(json, table, "there are no host names; components declare them under 'routes'.");
                 if (healthy < proxies.Count)
                 {
-                    Report.Note(call.Terminal, $"{healthy} of {proxies.Count} proxies are healthy; see 'pryvd component show proxy'.");
+                    Report.Note(call.Terminal, $"{healthy} of {proxies.Count} proxies are healthy; see 'pryvd status'.");
                 }
             }
         );
