@@ -179,6 +179,15 @@ files:
           {%- endfor %}
         }
         {%- endif %}
+        {%- if route.by_user %}
+          {%- assign previous = "" %}
+          {%- for target in route.targets %}
+            {%- if target.home != previous %}
+        upstream {{ name }}_of_{{ target.home }} { server {{ target.address }}:{{ target.port }}; }
+            {%- endif %}
+            {%- assign previous = target.home %}
+          {%- endfor %}
+        {%- endif %}
         {%- for path in route.paths %}
           {%- if path.targets.size > 0 %}
         upstream {{ name }}_{{ forloop.index }} {
@@ -226,12 +235,31 @@ files:
           }
           location = /away.html { internal; root {{ instance.files }}; }
       {%- if route.by_user and route.targets.size > 0 %}
-          # DNS leads users to the node that has their data, so its instances come first. One without the user answers 421, and the next is asked.
-        {%- capture order %}{% for target in route.targets %}{% if target.node == instance.node %}{{ target.scheme }}://{{ target.address }}:{{ target.port }} {% endif %}{% endfor %}{% for target in route.targets %}{% unless target.node == instance.node %}{{ target.scheme }}://{{ target.address }}:{{ target.port }} {% endunless %}{% endfor %}{% endcapture %}
-        {%- assign order = order | strip | split: " " %}
-          proxy_request_buffering on;
-        {%- for target in order %}
-          location {% if forloop.first %}/{% else %}@{{ name }}_{{ forloop.index }}{% endif %} { proxy_pass {{ target }};{% unless forloop.last %} proxy_intercept_errors on; error_page 421 = @{{ name }}_{{ forloop.index | plus: 1 }}; error_page 502 504 = @wait;{% endunless %} }
+          # The daemon names the instance of the user, so a request goes nowhere else. If it does not know the user (403) or is down (500),
+          # up to eight instances on this node are asked in turn: DNS leads users to the node that has their data. One without the user answers 421.
+        {%- assign nearby = route.targets | where: "node", instance.node | slice: 0, 8 %}
+          location = /.pryvd-home {
+            internal;
+            error_page 599 /away.html;                # keeps the error pages of the server from applying here
+            proxy_pass http://unix:{{ instance.user_lookup }}:/$host;
+            proxy_pass_request_headers off;
+            proxy_pass_request_body off;
+            proxy_set_header Content-Length "";
+            proxy_read_timeout 2s;
+          }
+          location / {
+            auth_request /.pryvd-home;
+            auth_request_set $home $upstream_http_home;
+            error_page 403 = @{{ name }}_1;
+            error_page 500 = @{% if nearby.size > 0 %}{{ name }}_1{% else %}wait{% endif %};
+            error_page 502 504 = @wait;
+            error_page 503 /away.html;
+            proxy_pass {{ route.targets.first.scheme }}://{{ name }}_of_$home;
+          }
+        {%- for target in nearby %}
+          location @{{ name }}_{{ forloop.index }} { proxy_request_buffering on; proxy_pass {{ target.scheme }}://{{ target.address }}:{{ target.port }};{% unless forloop.last %} proxy_intercept_errors on; error_page 421 = @{{ name }}_{{ forloop.index | plus: 1 }}; error_page 502 504 = @wait;{% endunless %} }
+        {%- else %}
+          location @{{ name }}_1 { proxy_pass {{ route.targets.first.scheme }}://{{ name }}; }
         {%- endfor %}
       {%- else %}
           location / { {% if route.targets.size > 0 %}{% assign scheme = route.targets.first.scheme %}if ($is_grpc) { set $grpc {{ scheme | replace: "http", "grpc" }}://{{ name }}; return 418; } proxy_pass {{ scheme }}://{{ name }};{% else %}return 502;{% endif %} }

@@ -139,6 +139,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             await Task.WhenAll(
                 run,
                 network.RunAsync(run),
+                session.Faults.RunWithRestartAsync(new UserLookup(session, self.UserLookup).Periodic(run), run),
                 session.Faults.RunWithRestartAsync(
                     "reading the logs of proxies",
                     () => new TrafficCollector(context, local, Traffic).RunAsync(run),

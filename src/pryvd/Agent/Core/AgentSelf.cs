@@ -26,6 +26,9 @@ public sealed record AgentSelf(
     /// <summary>Whether clients may reach instances through the private network, even without a route.</summary>
     public bool HasPrivateNetwork { get; init; }
 
+    /// <summary>Path of the socket on which proxies ask for the instance of a user.</summary>
+    public string UserLookup => $"{Socket}.users";
+
     /// <summary>Name of the user that the daemon runs as.</summary>
     public string User { get; init; } = "root";
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Fluid;
 using Fluid.Values;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Traffic;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Files;
@@ -60,6 +61,7 @@ internal static class TemplateValues
     private static FluidValue From(RouteTarget target) =>
         Record(
             ("instance", Text(target.Instance.ToString())),
+            ("home", Text(UserLookup.NameOf(target.Instance))),
             ("node", Text(target.Node)),
             ("address", Text(target.Address)),
             ("port", NumberValue.Create(target.Port)),
@@ -77,6 +79,7 @@ internal static class TemplateValues
             ("group", Text(group)),
             ("address", Text(self.Address)),
             ("bind", Text(self.Bind)),
+            ("user_lookup", Text(self.UserLookup)),
             ("ipv6", BooleanValue.Create(Socket.OSSupportsIPv6)),
             ("ports", Ports(assignment.Ports)),
             ("role", Text(assignment.Role.Word())),

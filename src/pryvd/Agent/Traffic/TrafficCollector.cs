@@ -88,7 +88,9 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
     private void Poll(Dictionary<string, AccessLogPosition> checkpoints)
     {
         var state = context.Session.Store.Read().State;
-        _names = ReferenceEquals(state.Nodes, _lastState?.Nodes) ? _names : null;
+        var hasSameAddresses =
+            ReferenceEquals(state.Nodes, _lastState?.Nodes) && ReferenceEquals(state.Addresses, _lastState?.Addresses);
+        _names = hasSameAddresses ? _names : null;
         if (!ReferenceEquals(state.Running.Assignments, _lastState?.Running.Assignments))
         {
             _proxies =

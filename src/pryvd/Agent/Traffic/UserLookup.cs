@@ -1,0 +1,117 @@
+using System.Net.Sockets;
+using System.Text;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+using Pryvd.Model.Users;
+using Pryvd.Sessions;
+using Pryvd.Store;
+
+namespace Pryvd.Agent.Traffic;
+
+/// <summary>
+/// Tells the proxies on this node which instance has the user of a host name, from the node's own state. The protocol is that of
+/// nginx's auth_request: <c>GET /HOST</c> on a Unix socket gets 204 with the header <c>Home</c>, or 403 for an unknown user.
+/// </summary>
+internal sealed class UserLookup(ClusterSession session, string path)
+{
+    private const int MaxRequestBytes = 4 << 10;
+    private const int MaxConnections = 1_000;
+    private const int Backlog = 4_096;
+
+    /// <summary>The workers of a proxy run as any user.</summary>
+    private const UnixFileMode Everybody = (UnixFileMode)0b110_110_110;
+
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+
+    private int _connections;
+    private volatile Patterns? _patterns;
+
+    /// <summary>Opens the socket once a component has a route for each user, and serves until the task completes.</summary>
+    public PeriodicTask Periodic(Task ended) =>
+        new("finding users for proxies", TimeSpan.FromSeconds(1), _ => Owners().Count > 0 ? ServeAsync(ended) : Task.CompletedTask);
+
+    /// <summary>Returns the name by which the reply and the templates know an instance. Its replicas share the name.</summary>
+    public static string NameOf(InstanceId instance) => $"{instance.Component}-{instance.First.Suffix}";
+
+    private async Task ServeAsync(Task ended)
+    {
+        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        File.Delete(path);
+        listener.Bind(new UnixDomainSocketEndPoint(path));
+        File.SetUnixFileMode(path, Everybody);
+        listener.Listen(Backlog);
+        while (listener.AcceptAsync() is var accepted && await Task.WhenAny(accepted, ended) == accepted)
+        {
+            _ = AnswerAsync(await accepted);
+        }
+    }
+
+    private async Task AnswerAsync(Socket connection)
+    {
+        using var stream = new NetworkStream(connection, ownsSocket: true);
+        using var timeout = new CancellationTokenSource(RequestTimeout);
+        try
+        {
+            if (Interlocked.Increment(ref _connections) <= MaxConnections && await ReadHostAsync(stream, timeout.Token) is { } host)
+            {
+                var reply = Find(host) is { } home ? $"204 No Content\r\nHome: {NameOf(home)}" : "403 Forbidden";
+                await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.0 {reply}\r\n\r\n"), timeout.Token);
+            }
+        }
+        catch (Exception end) when (end is IOException or OperationCanceledException or StoreException)
+        {
+            // The connection closes without a reply, which the proxy treats like a daemon that is down.
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _connections);
+        }
+    }
+
+    /// <summary>Reads the whole request, because closing a socket with unread data would reset the connection.</summary>
+    private static async Task<string?> ReadHostAsync(Stream stream, CancellationToken cancel)
+    {
+        var (buffer, length) = (new byte[MaxRequestBytes], 0);
+        while (!buffer.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
+        {
+            var read = length < buffer.Length ? await stream.ReadAsync(buffer.AsMemory(length), cancel) : 0;
+            if (read == 0)
+            {
+                return null;
+            }
+
+            length += read;
+        }
+
+        return Encoding.UTF8.GetString(buffer, 0, length).Split(' ', 3) is ["GET", ['/', .. var host], _] ? host : null;
+    }
+
+    private InstanceId? Find(string host)
+    {
+        var owners = Owners();
+        return (
+            from wildcard in HostPattern.MatchingWildcards(host)
+            from component in owners[wildcard]
+            select session.Store.Users.Get(component, UserName.KeyOf(host[..^(wildcard.Length - 1)]))?.Instance
+        ).FirstOrDefault(home => home is not null);
+    }
+
+    /// <summary>Returns the components that have a route for each user, by the wildcard form of the route.</summary>
+    private ILookup<string, string> Owners()
+    {
+        var components = session.Store.Read().State.Running.Components;
+        if (_patterns is not { } patterns || !ReferenceEquals(patterns.Components, components))
+        {
+            var routes =
+                from component in components.Values
+                from route in component.Spec.Routes
+                where HostPattern.IsPerUser(route.Host)
+                select (Wildcard: HostPattern.ToWildcard(route.Host), component.Name);
+            _patterns = patterns = new Patterns(components, routes.ToLookup(route => route.Wildcard, route => route.Name));
+        }
+
+        return patterns.Owners;
+    }
+
+    private sealed record Patterns(object Components, ILookup<string, string> Owners);
+}
