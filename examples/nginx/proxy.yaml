@@ -40,7 +40,7 @@ files:
       {%- endfor %}
       }
 traffic: access.json   # 'pryvd traffic' reads this access log
-ports: { http: 8080 }
+ports: { http: { node: 8080, public: true } }
 checks:
   - http: /alive
 home: anywhere

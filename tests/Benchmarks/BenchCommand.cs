@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Benchmarks.Components;
 using Benchmarks.Load;
+using Benchmarks.Networking;
 using Benchmarks.Storing;
 
 namespace Benchmarks;
@@ -128,6 +129,13 @@ internal static class BenchCommand
                 "reports",
                 "The leader's load with a thousand reporting nodes, and its durable placements per second.",
                 (options, output, stop) => new ReportsBench(options, output).RunAsync(stop)
+            )
+        );
+        root.Add(
+            PryvdOnlyCommand(
+                "network",
+                "The private network with 10,000 instances: the cost of one change, and a connection beside a direct one.",
+                (_, output, stop) => NetworkBench.RunAsync(output, stop)
             )
         );
         root.Add(Builds());

@@ -101,7 +101,9 @@ internal static class NetworkCommands
         }
     }
 
-    /// <summary>Whether a component passes the address of its node to its programs, which then must restart when it changes.</summary>
+    /// <summary>
+    /// Whether a component passes the address of its node to its programs, which then must restart when it changes.
+    /// </summary>
     public static bool ReadsAddress(Component component) =>
         component.SpecJson.Contains(InstanceVariables.Address, StringComparison.Ordinal);
 

@@ -7,7 +7,9 @@ namespace Pryvd.Network;
 /// <param name="IsAnswered">False while the client still waits for the first packet of the server.</param>
 public sealed record Flow(Target Client, Service Service, Target Target, bool IsAnswered)
 {
-    /// <summary>Parses a line of <c>conntrack -L</c>. Returns null for a line about anything but a TCP or UDP connection.</summary>
+    /// <summary>
+    /// Parses a line of <c>conntrack -L</c>. Returns null for a line about anything but a TCP or UDP connection.
+    /// </summary>
     public static Flow? Parse(string line)
     {
         var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);

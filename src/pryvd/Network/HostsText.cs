@@ -66,7 +66,9 @@ public static class HostsText
         lines[line] = entry.PadRight(lines[line].Length - Tag.Length) + Tag;
     }
 
-    /// <summary>Returns "ADDRESS NAME" for a line of pryvd, an empty string for a blanked line, and null for any other line.</summary>
+    /// <summary>
+    /// Returns "ADDRESS NAME" for a line of pryvd, an empty string for a blanked line, and null for any other line.
+    /// </summary>
     private static string? EntryOf(string line, PrivateNetwork? owner)
     {
         if (line.EndsWith(Tag, StringComparison.Ordinal))

@@ -16,7 +16,9 @@ public sealed record NetworkName(string Name, Ipv4 Address, ComponentSpec Spec)
     public bool IsInstance { get; init; }
 }
 
-/// <summary>Lists the host names of the private network. If two things claim a name, the one that is listed first keeps it.</summary>
+/// <summary>
+/// Lists the host names of the private network. If two things claim a name, the one that is listed first keeps it.
+/// </summary>
 public static class NetworkNames
 {
     private const string Suffix = ".internal";
@@ -33,21 +35,29 @@ public static class NetworkNames
     /// <param name="part">The container's part, or an empty string.</param>
     public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)
     {
-        var own = state.Running.Components.GetValueOrDefault(component)?.Spec;
-        part = StandIns.OwnerOf(part);
-        var process = part.Length == 0 ? own : own?.PartProcesses.FirstOrDefault(item => item.Name == part).Part;
-        if (process is not { Networks.Count: > 0 })
+        if (state.Running.Components.GetValueOrDefault(component)?.Spec is not { } own)
         {
             return [];
         }
 
-        var ownHosts = process.Container.GetValueOrDefault("extra_hosts", []).Select(entry => entry.Split(':', '=')[0]);
-        var taken = own!.Parts.SelectMany(ShortNamesOf).Concat(ownHosts).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        // A container that is no part, such as that of the 'release' hook, is in the networks of all parts.
+        var found = own.PartProcesses.FirstOrDefault(item => item.Name == StandIns.OwnerOf(part)).Part;
+        var processes = found is null ? own.ProcessSpecs : [found];
+        var networks = processes.SelectMany(process => process.Networks).ToHashSet(StringComparer.Ordinal);
+        if (networks.Count == 0)
+        {
+            return [];
+        }
+
+        var ownHosts = processes
+            .SelectMany(process => process.Container.GetValueOrDefault("extra_hosts", []))
+            .Select(entry => entry.Split(':', '=')[0]);
+        var taken = own.Parts.SelectMany(ShortNamesOf).Concat(ownHosts).ToHashSet(StringComparer.OrdinalIgnoreCase);
         return Distinct(
             from other in state.Running.Components.Values
             where other.Name != component
             from target in other.Spec.ProcessSpecs
-            where target.Networks.Intersect(process.Networks, StringComparer.Ordinal).Any()
+            where networks.Overlaps(target.Networks)
             let key = other.Spec.Parts.Count > 0 ? AddressKeys.Part(other.Name, target.Name) : AddressKeys.Component(other.Name)
             from name in ShortNamesOf(target)
             where !taken.Contains(name)

@@ -52,7 +52,8 @@ public readonly record struct Service(Ipv4 Address, string Protocol, int Port)
 public readonly record struct Target(Ipv4 Address, int Port);
 
 /// <param name="Active">The targets of new connections. If there are none, new connections wait.</param>
-/// <param name="Allowed">The targets whose connections may continue. They include instances that are unhealthy or stopping.</param>
+/// <param name="Allowed">The targets whose connections may continue. They include instances that are unhealthy or
+/// stopping.</param>
 public sealed record Targets(Target[] Active, Target[] Allowed)
 {
     public bool AllowsAll(Targets other) => Allowed.AsSpan().SequenceEqual(other.Allowed) || !other.Allowed.Except(Allowed).Any();

@@ -39,7 +39,9 @@ public sealed class NetworkPlanner
             ? new NetworkPlanner(state, local, state.Cluster!.Network!).Build(address)
             : null;
 
-    /// <summary>Returns an assignment's ports that are reachable only within the cluster, with their numbers on the node.</summary>
+    /// <summary>
+    /// Returns an assignment's ports that are reachable only within the cluster, with their numbers on the node.
+    /// </summary>
     public static IEnumerable<(PortSpec Port, int Number)> PrivatePorts(Assignment assignment) =>
         PortsOf(assignment).Where(item => item.Port is { IsPublic: false, IsLocal: false });
 
@@ -195,7 +197,9 @@ public sealed class NetworkPlanner
         }
     }
 
-    /// <summary>Routes the addresses of an instance's containers. Returns the address at which this node reaches each part.</summary>
+    /// <summary>
+    /// Routes the addresses of an instance's containers. Returns the address at which this node reaches each part.
+    /// </summary>
     private Dictionary<string, Ipv4> AddContainers(Assignment assignment)
     {
         var reachable = new Dictionary<string, Ipv4>(StringComparer.Ordinal);
@@ -245,7 +249,9 @@ public sealed class NetworkPlanner
         return assignment.Wanted ? Readiness.Unhealthy : Readiness.Leaving;
     }
 
-    /// <summary>Closes this node's private ports, and leads from its private address to the address on which programs listen.</summary>
+    /// <summary>
+    /// Closes this node's private ports, and leads from its private address to the address on which programs listen.
+    /// </summary>
     private void AddOwnPorts()
     {
         var assigned = _state.Running.Assignments.On(_local.Node).SelectMany(own => StandIns.For(own).Prepend(own)).ToList();

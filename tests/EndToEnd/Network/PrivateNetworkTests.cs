@@ -62,13 +62,17 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         await SurviveDeathAndRebootAsync(client, home);
         Assert.Equal(1, client.Starts);
 
+        await client.WaitUntilWaitingAsync();
+        var disabledAt = ClientLog.Now;
         (await Nodes[0].Cli("network", "disable", "--yes")).Ok();
+        await Until.Holds("connections end with the network", () => Task.FromResult(client.Errors(disabledAt, ClientLog.Waiting).Count > 0));
         const string traces = "nft list tables | grep pryvd; ip -o link | grep pryvd; cat /etc/hosts";
         await WaitForOutputAsync("127.0.0.1 localhost", () => Task.FromResult(Lab.Run(home, "sh", "-c", traces)));
         await Nodes.SameDigestAsync();
     }
 
     [NetworkFact]
+    [Trait("Length", "Long")]
     public async Task Obstacles_are_named_before_and_after_the_network_is_on_and_only_trusted_nodes_may_call()
     {
         await Nodes.FormAsync(Lab.HabitatOf(0));

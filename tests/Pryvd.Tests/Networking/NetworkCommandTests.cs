@@ -96,6 +96,21 @@ public sealed class NetworkCommandTests
     }
 
     [Fact]
+    public void Short_names_are_shared_within_a_network_and_own_parts_keep_theirs()
+    {
+        var world = new NetworkWorld();
+        world.Run("component: a\nparts: { web: { command: [x], networks: [n] }, db: { command: [x] } }");
+        world.Run("component: b\nparts: { db: { command: [x], networks: [n] }, mail: { command: [x], networks: [n] } }");
+        world.Run("component: c\ncommand: [x]\nnetworks: [m, n]");
+        world.Run("component: d\ncommand: [x]\nnetworks: [m]");
+        IEnumerable<string> Of(string part) => NetworkNames.Aliases(world.State, "a", part).Select(name => name.Name);
+        Assert.Equal(["mail", "c"], Of("web"));
+        Assert.Equal(["mail", "c"], Of("release"));
+        Assert.Empty(Of("db"));
+        Assert.Equal(world.AddressOf("mail.b.internal"), NetworkNames.Aliases(world.State, "a", "web")[0].Address);
+    }
+
+    [Fact]
     public void Colliding_keys_get_different_addresses()
     {
         var table = AddressTable.Empty;

@@ -1,3 +1,4 @@
+using Pryvd.Model.Components;
 using Pryvd.Network;
 using Pryvd.Tests.Commands;
 
@@ -58,6 +59,28 @@ public sealed class NetworkPlannerTests
             [$"tcp . {_world.Records.Assigned("web", 0).Ports["http"]}"],
             _world.Plan().Elements.Where(element => element.Set == Ruleset.Closed).Select(element => element.Key)
         );
+
+    [Fact]
+    public void A_stand_in_takes_the_new_connections_at_a_closed_port_while_the_old_process_keeps_its_own()
+    {
+        var running = _world.State.Running;
+        var regular = _world.Records.Assigned("web", 0);
+        var assignment = regular with
+        {
+            Spec = regular.Spec with { UpdateOrder = UpdateOrder.StartFirst },
+            SparePorts = new Dictionary<string, int> { ["http/spare"] = 29_000, ["door/spare"] = 29_001 },
+        };
+        var status = running.StatusOf(regular)! with { State = InstanceState.Starting, Served = new ServedPorts("http=29000") };
+        running = running with
+        {
+            Assignments = running.Assignments.Put(assignment),
+            Statuses = running.Statuses.SetItem(regular.Instance, status),
+        };
+        var plan = NetworkPlanner.Plan(_world.State with { Running = running }, new LocalNetwork(regular.Node, null))!;
+        Assert.Equal(new Target(plan.Network.Mirror, 29_000), plan.Services[Http].Active[0]);
+        Assert.False(plan.Revokes(_world.Plan()));
+        Assert.Contains(new TableElement(Ruleset.Closed, "tcp . 29000"), plan.Elements);
+    }
 
     [Fact]
     public void The_differences_of_random_changes_add_up_to_the_whole_table_and_leave_other_components_alone()

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Model.Networking;
 using Pryvd.Network;
@@ -10,6 +11,11 @@ internal sealed class Firewall(NetworkTools tools)
     private const string DockerChain = "DOCKER-USER";
     private const int SocketsPerCommand = 100;
 
+    /// <summary>Listing a chain may take at most one part in this many of the time.</summary>
+    private const int ListingBudget = 100;
+
+    private (long At, TimeSpan Duration) _lastListing;
+
     /// <summary>Loads the whole table, or only its differences from the plan that is in effect.</summary>
     public async Task LoadAsync(NetworkPlan? current, NetworkPlan plan, CancellationToken cancel)
     {
@@ -20,10 +26,21 @@ internal sealed class Firewall(NetworkTools tools)
         }
     }
 
-    /// <summary>Whether the table still has its rules.</summary>
+    /// <summary>
+    /// Whether the table still has its rules. nft reads all elements to list a chain, which takes a second in the largest
+    /// clusters. Between two listings, only the existence of the table is checked.
+    /// </summary>
     public async Task<bool> IsIntactAsync(CancellationToken cancel)
     {
+        if (Stopwatch.GetElapsedTime(_lastListing.At) < _lastListing.Duration * ListingBudget)
+        {
+            var (tables, _) = await tools.TryAsync(["nft", "list", "tables"], cancel);
+            return tables.Split('\n').Contains($"table {Ruleset.Table}");
+        }
+
+        var startedAt = Stopwatch.GetTimestamp();
         var (output, _) = await tools.TryAsync(["nft", "--terse", $"list chain {Ruleset.Table} {Ruleset.IngressChain}"], cancel);
+        _lastListing = (startedAt, Stopwatch.GetElapsedTime(startedAt));
         return output.Contains($"@{Ruleset.Closed}", StringComparison.Ordinal);
     }
 

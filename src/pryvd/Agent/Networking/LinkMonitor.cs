@@ -26,7 +26,9 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     private volatile ImmutableSortedDictionary<string, int> _failures = ImmutableSortedDictionary<string, int>.Empty;
     private int _round;
 
-    /// <summary>The names of the nodes that are up, but that this node has repeatedly failed to reach through the tunnel.</summary>
+    /// <summary>
+    /// The names of the nodes that are up, but that this node has repeatedly failed to reach through the tunnel.
+    /// </summary>
     public IEnumerable<string> Broken =>
         _failures.Where(item => item.Value >= FailuresForAlert).Select(item => item.Key).Take(MaxReportedPeers);
 

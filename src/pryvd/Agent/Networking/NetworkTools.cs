@@ -9,7 +9,9 @@ namespace Pryvd.Agent.Networking;
 /// <summary>A change of the node's network failed. The message gives the cause.</summary>
 internal sealed class NetworkException(string message) : Exception(message);
 
-/// <summary>Runs ip, wg, nft and the like. The guard starts them, because the daemon lacks the right to change the network.</summary>
+/// <summary>
+/// Runs ip, wg, nft and the like. The guard starts them, because the daemon lacks the right to change the network.
+/// </summary>
 /// <param name="folder">A folder that only root can enter.</param>
 internal sealed class NetworkTools(IDriver driver, string folder)
 {

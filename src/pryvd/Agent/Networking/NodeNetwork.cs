@@ -349,6 +349,12 @@ internal sealed partial class NodeNetwork : IDisposable
             Volatile.Write(ref _on, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
 
+        if (_plan is { } plan)
+        {
+            // Without the table, open connections would send their data towards the default gateway.
+            await _firewall.ResetAsync(plan with { Services = new Dictionary<Service, Targets>() }, _containers.Pids, cancel);
+        }
+
         (_plan, _named, _hostsError, _keyReporter.Key) = (null, null, "", "");
         await RemoveAsync(_tools, cancel);
     }
@@ -451,7 +457,7 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     private static bool HasSamePorts(Assignment old, Assignment? now) =>
-        now is not null && now.Node == old.Node && !old.Ports.Values.Except(now.Ports.Values).Any();
+        now is not null && now.Node == old.Node && !old.AllPorts.Values.Except(now.AllPorts.Values).Any();
 
     [GeneratedRegex(@"^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni-podman\d+)$")]
     private static partial Regex EngineBridge();

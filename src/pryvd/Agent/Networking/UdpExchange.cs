@@ -4,7 +4,9 @@ using System.Text;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>Tests a UDP port before WireGuard uses it. All nodes run the test at the same time and send each other datagrams.</summary>
+/// <summary>
+/// Tests a UDP port before WireGuard uses it. All nodes run the test at the same time and send each other datagrams.
+/// </summary>
 internal static class UdpExchange
 {
     private const string Heard = "heard";

@@ -5,7 +5,9 @@ using System.Text;
 
 namespace Pryvd.Model.Networking;
 
-/// <summary>The addresses that are allocated in the private network, as offsets in its range, by <see cref="AddressKeys"/>.</summary>
+/// <summary>
+/// The addresses that are allocated in the private network, as offsets in its range, by <see cref="AddressKeys"/>.
+/// </summary>
 public sealed record AddressTable
 {
     public static readonly AddressTable Empty = new();

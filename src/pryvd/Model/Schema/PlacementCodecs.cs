@@ -41,7 +41,8 @@ internal static class PlacementCodecs
             new SchemaKey(
                 "public",
                 new BooleanSchema(),
-                "Whether the port stays open outside the cluster while the private network is on (default only for a container port with a number or address on the node)."
+                "Whether the port stays open outside the cluster while the private network is on "
+                    + "(default only for a container port with a number or address on the node)."
             )
         )
     );

@@ -61,7 +61,9 @@ public sealed class LabMachines : IDisposable
             }
         )!;
 
-    /// <summary>Clears what the kernel of a host that was powered off would have forgotten, and plugs the host in again.</summary>
+    /// <summary>
+    /// Clears what the kernel of a host that was powered off would have forgotten, and plugs the host in again.
+    /// </summary>
     public void PowerOn(int host)
     {
         Run(host, "sh", "-c", "nft delete table inet pryvd; ip link del pryvd0; ip link del pryvd1; conntrack -F");
