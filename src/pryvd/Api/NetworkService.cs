@@ -116,7 +116,7 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
         node switch
         {
             { CommandVersion: < CommandVersions.Fifth } => $"{node.Name} runs pryvd {node.Version}; upgrade it first",
-            { IsUnresponsive: true } => $"{node.Name} is {node.State.Word()}; start it, or decommission it if it is gone",
+            { IsUnresponsive: true } => $"{node.Name} is {node.State.Word()}, so it cannot be checked; see 'pryvd status'",
             _ when NetworkChecks.IsLoopback(node.Host) =>
                 $"{node.Name} has the loopback address {node.Host}; every node needs a machine and an address of its own",
             _ => null,
