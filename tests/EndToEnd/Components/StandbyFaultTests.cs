@@ -4,6 +4,7 @@ using System.Text.Json;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Pryvd.Tests.House;
+using Pryvd.Tests.Snapshots;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
@@ -51,6 +52,19 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     [Trait("requirement", "S8")]
     public Task S8_whichever_process_dies_in_a_round_the_standby_opens_and_has_all_writes_before_its_snapshot() =>
         InjectFaultsAsync(Habitat.Plain, Habitat.Plain);
+
+    [LabTheory("mkfs.btrfs", "mkfs.xfs")]
+    [InlineData("xfs", "btrfs")]
+    [Trait("Length", "Long")]
+    [Trait("requirement", "S8")]
+    public Task S8_the_same_holds_on_other_file_systems(string first, string others) =>
+        InjectFaultsAsync(OnDisk(first), OnDisk(others), IsShort ? null : OnDisk(others));
+
+    private Habitat OnDisk(string fileSystem)
+    {
+        var disk = Own(new PrivateDisk(fileSystem, megabytes: 4_000));
+        return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
+    }
 
     private async Task InjectFaultsAsync(Habitat one, Habitat two, Habitat? three = null)
     {
