@@ -13,7 +13,7 @@ internal static class SpecChanges
     private const string Hash = "sha256";
 
     /// <summary>The keys that identify a list entry for the user.</summary>
-    private static readonly string[] NameKeys = ["name", "path", "tag"];
+    private static readonly string[] NameKeys = ["name", "path", "tag", "source"];
 
     /// <summary>Compares two specs.</summary>
     /// <param name="before">Null for a new component.</param>

@@ -170,7 +170,9 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         ContainerFolders.Rename(_folder + path, kept);
     }
 
-    /// <summary>An SQLite database is never replaced, because a copy from a developer's machine would destroy the live one.</summary>
+    /// <summary>
+    /// An SQLite database is never replaced, because a copy from a developer's machine would destroy the live one.
+    /// </summary>
     private static bool IsDatabase(string path)
     {
         if (FileStat.FromPath(path) is not { IsFile: true })

@@ -150,7 +150,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         return own;
     }
 
-    /// <summary>Returns the path in the home that an outer mount shows at the target, or null if there is no outer mount.</summary>
+    /// <summary>
+    /// Returns the path in the home that an outer mount shows at the target, or null if there is no outer mount.
+    /// </summary>
     private string? InsideOuterFolder(string target) =>
         _targets.Where(other => IsBelow(target, other) && WasMounted(other)).MaxBy(other => other.Length) is { } outer
             ? container.HomePathOf(outer) + target[outer.Length..]
@@ -167,7 +169,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     private static bool IsFolder(string root, string path) =>
         path.Length == 0 || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
 
-    /// <summary>Moves the content of a folder into another one. Of two files with one name, the older ends up in the source.</summary>
+    /// <summary>
+    /// Moves the content of a folder into another one. Of two files with one name, the older ends up in the source.
+    /// </summary>
     private static void Merge(string from, string to)
     {
         var (source, destination) = (FileStat.FromPath(from)!, FileStat.FromPath(to));

@@ -8,7 +8,9 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Packs a local folder or file for the nodes. Equal content gives an equal archive, on any machine and at any time.</summary>
+/// <summary>
+/// Packs a local folder or file for the nodes. Equal content gives an equal archive, on any machine and at any time.
+/// </summary>
 internal static partial class LocalBundle
 {
     /// <summary>The size up to which the import of a compose project sends a folder along.</summary>
@@ -31,7 +33,9 @@ internal static partial class LocalBundle
         "node.lock",
     ];
 
-    /// <summary>Hashes a bundle and schedules its upload. A missing one is skipped, and the daemon reports it with its line.</summary>
+    /// <summary>
+    /// Hashes a bundle and schedules its upload. A missing one is skipped, and the daemon reports it with its line.
+    /// </summary>
     public static async Task AddAsync(ComponentFile file, string name, string path, Dictionary<string, string> uploads, CancellationToken stop)
     {
         if (!Path.Exists(path))

@@ -69,7 +69,9 @@ internal sealed class CommandProcesses
         return thread;
     }
 
-    /// <summary>Returns the topmost marked processes. Those that the main process has already inherited are left running.</summary>
+    /// <summary>
+    /// Returns the topmost marked processes. Those that the main process has already inherited are left running.
+    /// </summary>
     private static List<int> RootsOf(Func<string, bool> isOurs)
     {
         var marked = ProcessTable.WithVariable(MarkedCommands.Variable, isOurs).Select(process => process.Pid).ToHashSet();

@@ -25,7 +25,9 @@ internal sealed class TracedProcess : IDisposable
 
     private TracedProcess(int pid) => _pid = pid;
 
-    /// <summary>Attaches and asks the process to stop. Returns null if the machine forbids it or another tracer is attached.</summary>
+    /// <summary>
+    /// Attaches and asks the process to stop. Returns null if the machine forbids it or another tracer is attached.
+    /// </summary>
     public static TracedProcess? Attach(int pid)
     {
         if (Trace(Seize, pid, 0, MarkSystemCalls) != 0)

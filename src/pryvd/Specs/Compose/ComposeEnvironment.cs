@@ -73,7 +73,9 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// </summary>
     public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
 
-    /// <summary>The largest number of files for which a folder is embedded in the component instead of sent as a bundle.</summary>
+    /// <summary>
+    /// The largest number of files for which a folder is embedded in the component instead of sent as a bundle.
+    /// </summary>
     public const int MaxEmbeddedFiles = 32;
 
     internal LocalContent ContentOf(string path) =>

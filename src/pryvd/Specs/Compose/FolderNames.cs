@@ -45,7 +45,9 @@ internal sealed partial class FolderNames
         _topNames.Add(folder.Name.Split('/')[0]);
     }
 
-    /// <summary>Gives a new source its folder: inside the folder of a known source that contains it, or a folder of its own.</summary>
+    /// <summary>
+    /// Gives a new source its folder: inside the folder of a known source that contains it, or a folder of its own.
+    /// </summary>
     /// <param name="path">The path from which a name is derived.</param>
     public void Add(string source, string path)
     {
@@ -99,7 +101,9 @@ internal sealed partial class FolderNames
                 .Order(StringComparer.Ordinal),
         ];
 
-    /// <summary>Returns a source as the record and the notes show it: relative to the project's folder if it lies within.</summary>
+    /// <summary>
+    /// Returns a source as the record and the notes show it: relative to the project's folder if it lies within.
+    /// </summary>
     public string Display(string source)
     {
         var folder = _environment.Folder;

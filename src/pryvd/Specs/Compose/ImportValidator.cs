@@ -36,7 +36,9 @@ internal static class ImportValidator
     public static IEnumerable<string> Validate(string name, string yaml, IReadOnlyDictionary<string, string>? templates = null) =>
         Rejections(name, yaml, templates).Select(rejection => rejection.Advice);
 
-    /// <summary>Adds a note for each error of a project's component, at the line of the compose file that causes the error.</summary>
+    /// <summary>
+    /// Adds a note for each error of a project's component, at the line of the compose file that causes the error.
+    /// </summary>
     /// <param name="templates">The text of the external files, by the path under which the component references them.</param>
     public static void NoteRejections(
         string name,

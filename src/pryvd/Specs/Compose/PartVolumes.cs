@@ -10,7 +10,9 @@ internal sealed partial class PartVolumes
     private const string HowToCopy =
         "to keep the data, use 'pryvd component take-over' where the project runs, or copy it afterwards as docs/import.md explains";
 
-    /// <summary>A folder that loses more than half of its files, and at least this many, is probably an incomplete copy.</summary>
+    /// <summary>
+    /// A folder that loses more than half of its files, and at least this many, is probably an incomplete copy.
+    /// </summary>
     private const int MinSuspiciousLoss = 10;
 
     private readonly Service _service;
@@ -297,7 +299,9 @@ internal sealed partial class PartVolumes
         return content.DatabaseFile.Length > 0 ? $"contains a database ({content.DatabaseFile})" : content.Obstacle;
     }
 
-    /// <summary>Files that disappear locally are removed in the cluster too, which is wrong for a checkout without the data.</summary>
+    /// <summary>
+    /// Files that disappear locally are removed in the cluster too, which is wrong for a checkout without the data.
+    /// </summary>
     private void NoteLostFiles(ServiceVolume volume, LocalContent content)
     {
         var before = _environment.Record.Sources.GetValueOrDefault(volume.Source)?.Files ?? 0;

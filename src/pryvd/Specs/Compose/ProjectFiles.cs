@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Pryvd.Model.Components;
 using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;

@@ -120,7 +120,9 @@ internal sealed class ProjectPorts
     /// <summary>Returns the name of a routed port.</summary>
     public string NameOf(Service service, int number) => RoutedPort(service, number, ServicePart.NetworkOf(service, _services) == "node");
 
-    /// <summary>Returns the name of the port that receives a route's requests, and adds the port if it is not published.</summary>
+    /// <summary>
+    /// Returns the name of the port that receives a route's requests, and adds the port if it is not published.
+    /// </summary>
     private string RoutedPort(Service service, int number, bool usesHostNetwork)
     {
         var target = _published.Find(open => open.Service == service && open.Port.Number == number && open.Protocol != "udp");

@@ -21,7 +21,9 @@ public sealed record RecordedFolder(string Name)
 
     public bool IsFile { get; init; }
 
-    /// <summary>Whether the cluster's data is independent of the local files, as after a take-over. These are then ignored.</summary>
+    /// <summary>
+    /// Whether the cluster's data is independent of the local files, as after a take-over. These are then ignored.
+    /// </summary>
     public bool IsDetached { get; init; }
 
     /// <summary>The number of local files that were last copied into the folder.</summary>
