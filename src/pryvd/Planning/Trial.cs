@@ -106,7 +106,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
                     ? Math.Max(assignment.VersionAssignedMs, status.SinceMs)
                     : assignment.VersionAssignedMs
             )
-            > component.Spec.EffectiveUpdatePolicy.DeadlineMs
+            > (long)component.Spec.EffectiveUpdatePolicy.DeadlineMs + StandIns.MaxHandoverMs(component.Spec)
         && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining };
 
     /// <summary>

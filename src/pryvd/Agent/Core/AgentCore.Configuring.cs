@@ -31,9 +31,19 @@ public sealed partial class AgentCore
             && configured.Configuration.IsFor(assignment)
         )
         {
+            if (assignment.IsStandIn && HasOtherStartSettings(runtime.LastConfiguration, configured.Configuration))
+            {
+                // The stand-in may have failed because of a variable that has just been corrected.
+                runtime = runtime with { StandInFailure = null, StartFailure = null, Crashes = CrashHistory.Empty };
+            }
+
             _instances[configured.Instance] = runtime with { LastConfiguration = configured.Configuration };
         }
     }
+
+    private static bool HasOtherStartSettings(Configuration? before, Configuration now) =>
+        before?.ContentHashes.GetValueOrDefault(Configuration.StartKey)
+        != now.ContentHashes.GetValueOrDefault(Configuration.StartKey);
 
     /// <summary>Redacts the driver's messages about a process, because they may quote its command line.</summary>
     private DriverInstance Redact(DriverInstance run) =>

@@ -6,11 +6,7 @@ namespace Pryvd.Agent.Core;
 /// <summary>Decides which processes get requests, and lets a process finish its requests before it stops.</summary>
 public sealed partial class AgentCore
 {
-    /// <summary>Time for proxies on all nodes to reload after the cluster has recorded that a route leads elsewhere.</summary>
-    private const int ProxyReloadMs = 3_000;
-
-    /// <summary>Maximum time for a process to finish its requests. A WebSocket, for example, never ends by itself.</summary>
-    private const int MaxFinishMs = 30_000;
+    private const string FinishingRequests = "the previous run stops when the open requests are finished";
 
     private const int ReadSocketsIntervalMs = 200;
 
@@ -66,7 +62,7 @@ public sealed partial class AgentCore
             || (
                 runtime.AdoptedRun == run.Run
                 && runtime.Health?.Run != run.Run
-                && status is { State: InstanceState.Starting, Detail: not LocalDiff.PreviousRunStopping }
+                && status is { State: InstanceState.Starting, Detail: not (LocalDiff.PreviousRunStopping or FinishingRequests) }
                 && IsRoutedTo(runtime)
             )
         );
@@ -119,20 +115,20 @@ public sealed partial class AgentCore
             _instances[runtime.Instance] = runtime = runtime with { Draining = (run, _nowMs), OpenConnections = null };
         }
 
-        var reloadedAtMs = runtime.Draining!.Value.SinceMs + ProxyReloadMs;
+        var reloadedAtMs = runtime.Draining!.Value.SinceMs + StandIns.ProxyReloadMs;
         if (_nowMs < reloadedAtMs)
         {
             Wake(reloadedAtMs);
             return true;
         }
 
-        if (runtime.OpenConnections is { IsEmpty: true } || _nowMs >= reloadedAtMs + MaxFinishMs)
+        if (runtime.OpenConnections is { IsEmpty: true } || _nowMs >= reloadedAtMs + StandIns.MaxFinishMs)
         {
             return false;
         }
 
         ReadSockets(runtime);
-        Wake(reloadedAtMs + MaxFinishMs);
+        Wake(reloadedAtMs + StandIns.MaxFinishMs);
         return true;
     }
 
@@ -157,6 +153,9 @@ public sealed partial class AgentCore
 
         return assignment.IsStandIn ? IsProven(runtime) : NeedsStandIn(runtime) && IsReadyToTakeOver(StandInOf(runtime)!);
     }
+
+    private bool IsHandingOver(InstanceRuntime runtime, LocalStep stop) =>
+        stop.State == InstanceState.Starting && (FinishesRequests(runtime, stop.Run) || WaitsForHandover(runtime));
 
     private void ReadSockets(InstanceRuntime runtime)
     {
@@ -193,7 +192,7 @@ public sealed partial class AgentCore
         }
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port)));
-        var isFinishing = runtime.Draining is { } draining && _nowMs >= draining.SinceMs + ProxyReloadMs;
+        var isFinishing = runtime.Draining is { } draining && _nowMs >= draining.SinceMs + StandIns.ProxyReloadMs;
         _instances[read.Instance] = runtime with
         {
             ListeningRun = routed.All(read.Listening.Contains) ? read.Run : runtime.ListeningRun,

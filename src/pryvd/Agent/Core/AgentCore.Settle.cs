@@ -98,6 +98,7 @@ public sealed partial class AgentCore
         runtime = RuntimeOf(runtime.Instance);
         step = step.Action switch
         {
+            LocalAction.Stop when IsHandingOver(runtime, step) => step with { Detail = FinishingRequests },
             LocalAction.Stop => LetReleaseFinish(runtime) ?? step,
             LocalAction.None when step.State == InstanceState.Healthy && IsStep(runtime) && !IsRestartRequested(runtime) =>
                 step with { State = InstanceState.Starting, Detail = "it has not finished yet", ReasonCode = StatusReason.None },

@@ -12,6 +12,12 @@ public static class StandIns
     /// <summary>The part name of the stand-in of an instance without parts, and the suffix of all other stand-ins.</summary>
     public const string Name = "stand-in";
 
+    /// <summary>Time for proxies on all nodes to reload after the cluster has recorded that a route leads elsewhere.</summary>
+    public const int ProxyReloadMs = 3_000;
+
+    /// <summary>Maximum time for a process to finish its requests. A WebSocket, for example, never ends by itself.</summary>
+    public const int MaxFinishMs = 30_000;
+
     // A port name cannot contain a slash, so the name of a spare port never collides with one.
     private const string SpareSuffix = "/spare";
 
@@ -25,6 +31,10 @@ public static class StandIns
     /// <summary>Returns the names of the parts that have a stand-in. The name is empty for a component without parts.</summary>
     public static IEnumerable<string> OwnersIn(ComponentSpec spec) =>
         spec.ProcessSpecs.Where(process => process.StartsFirst).Select(process => spec.Parts.Count > 0 ? process.Name : "");
+
+    /// <summary>The time that an update spends on purpose before the regular process of the new version starts.</summary>
+    public static int MaxHandoverMs(ComponentSpec spec) =>
+        OwnersIn(spec).Any() ? spec.EffectiveUpdatePolicy.HealthyForMs + ProxyReloadMs + MaxFinishMs : 0;
 
     public static string NameOf(string part) => part.Length == 0 ? Name : $"{part}.{Name}";
 

@@ -130,6 +130,16 @@ public sealed class ComposeProjectTests
         );
     }
 
+    [Theory]
+    [InlineData("start-first", "update_order: start_first")]
+    [InlineData("stop-first", "update_order: stop_first")]
+    public void The_update_order_of_a_service_is_honoured(string order, string key) =>
+        Assert.Contains(
+            key,
+            Import(Service($"deploy: {{ update_config: {{ order: {order} }} }}")).Yaml,
+            StringComparison.Ordinal
+        );
+
     [Fact]
     public void A_take_over_needs_no_notes_about_data_or_secrets()
     {
