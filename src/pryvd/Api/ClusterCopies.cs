@@ -21,7 +21,7 @@ internal static class ClusterCopies
 
         var nowMs = session.Time.NowMs;
         var copies = lists
-            .SelectMany(list => list.Copies)
+            .SelectMany(list => CopyPolicy.WithHistoryExpiry(list.Copies, state))
             .Select(copy => CopyPolicy.Describe(copy, state, nowMs))
             .OrderByDescending(copy => copy.TimeMs);
         var removed = state.Nodes.Removed.Select(node => new UnlistedNode(node.Id, node.Name, UnlistedReason.Removed));

@@ -17,11 +17,13 @@ namespace Pryvd.Api;
 internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes writes) : DataCopies.DataCopiesBase
 {
     private const string RestoreMethod = "/pryv.v1.DataCopies/RestoreCopy";
+    private const string CloneMethod = "/pryv.v1.DataCopies/CreateClone";
     private const string RestoreCause = "data restore";
 
     private readonly InstanceReassigner _rehoming = new(host, leader);
 
-    public void Register() =>
+    public void Register()
+    {
         writes.Register<RestoreCopyRequest>(
             RestoreMethod,
             RestoreCause,
@@ -40,6 +42,18 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
                 envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
             }
         );
+        writes.Register<CreateCloneRequest>(
+            CloneMethod,
+            "component clone",
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                var parsed = CloneRequests.Parse(host.RequireSession().Store.Read().State, request);
+                envelope.PutJob = JobRecords.ToProto(parsed.ToJob(isIsolated: !request.NoIsolation));
+                envelope.Cause = parsed.Next is null ? envelope.Cause : "component apply --rehearse";
+            }
+        );
+    }
 
     /// <summary>
     /// Lists the data copies on all nodes. Works without a leader, because the list is needed most when the cluster is damaged.
@@ -58,6 +72,12 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             info.Deletion = CopyCodes.Format(CopyPolicy.CheckDelete(state, copy, byInstance[copy.Instance?.First]));
             info.CanFailOver = CanFailOver(state, copy);
             reply.Copies.Add(info);
+        }
+
+        foreach (var replaced in state.Running.Assignments.All.Where(item => item.History.ReplacedMs > 0))
+        {
+            var name = $"{replaced.Instance.First}";
+            reply.ReplacedMs[name] = Math.Max(reply.ReplacedMs.GetValueOrDefault(name), replaced.History.ReplacedMs);
         }
 
         reply.Unlisted.Add(
@@ -117,6 +137,19 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         request.Instance = instance.First.ToString();
         request.NodeId = copy.Node.Value;
         return await writes.SendAsync<WriteReply>(request, $"instance/{instance} from copy {copy.Id}", context);
+    }
+
+    public override async Task<PlanCloneReply> PlanClone(CreateCloneRequest request, ServerCallContext context)
+    {
+        var session = host.RequireSession();
+        await Reads.ConfirmAsync(session, context);
+        return CloneRequests.Plan(session.Store.Read().State, request);
+    }
+
+    public override Task<WriteReply> CreateClone(CreateCloneRequest request, ServerCallContext context)
+    {
+        var parsed = CloneRequests.Parse(host.RequireSession().Store.Read().State, request);
+        return writes.SendAsync<WriteReply>(request, $"component/{parsed.Name} from component/{parsed.Current.Name}", context);
     }
 
     private static BackupPolicyInfo? BackupPolicy(ClusterState state)

@@ -41,7 +41,7 @@ internal static class StartObstacles
             ? null
             : ClusterVariables
                 .KeysOf(assignment.Spec)
-                .Where(key => VarResolution.Find(state.Vars, node.Name, node.Group, assignment.Instance.Component, key) is null)
+                .Where(key => VarResolution.Find(state, node.Name, node.Group, assignment.Instance.Component, key) is null)
                 .Select(key => ClusterVariables.UnsetMessage(key, assignment.Instance.Component, node.Name))
                 .FirstOrDefault();
     }

@@ -99,7 +99,7 @@ internal static class VarUses
 
     private static bool Sees(ClusterState state, Assignment assignment, VarName name) =>
         state.Nodes.Find(assignment.Node) is { } node
-        && VarResolution.Find(state.Vars, node.Name, node.Group, assignment.Instance.Component, name.Key)?.Name == name;
+        && VarResolution.Find(state, node.Name, node.Group, assignment.Instance.Component, name.Key)?.Name == name;
 
     /// <summary>
     /// Returns why the instance cannot be configured, or an empty string if it can. Secrets are not decrypted for this check.

@@ -57,6 +57,9 @@ internal static class CommandTree
         (TakeOverRecovery.Verb, globals =>
             globals.HasDaemon ? TakeOverEndVerb.Create(globals) : Verb.LinuxOnly(TakeOverRecovery.Verb)
         ),
+        (HomeSnapshot.Verb, globals =>
+            globals.HasDaemon ? SnapshotHomeVerb.Create(globals) : Verb.LinuxOnly(HomeSnapshot.Verb)
+        ),
         (HotSource.Verb, globals => globals.HasDaemon ? ChangedBlocksVerb.Create(globals) : Verb.LinuxOnly(HotSource.Verb)),
     ];
 
@@ -295,6 +298,8 @@ internal static class CommandTree
             ComponentPromote.Create(globals),
             ComponentMove.Create(globals),
             ComponentFailover.Create(globals),
+            ComponentRestore.Create(globals),
+            ComponentClone.Create(globals),
             ComponentSwitchover.Create(globals),
             ComponentAdopt.Create(globals),
             ComponentForgetData.Create(globals),

@@ -12,7 +12,8 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class ComponentCommands
 {
-    public static CommandReply Apply(StateTransaction transaction, PutComponent command)
+    /// <param name="isForJob">Whether a job writes its clone.</param>
+    public static CommandReply Apply(StateTransaction transaction, PutComponent command, bool isForJob = false)
     {
         if (command.Writes.Count is 0 or > Limits.WritesInCommand || HasRepeatedName(command))
         {
@@ -25,7 +26,7 @@ internal static class ComponentCommands
         var versions = new List<long>(command.Writes.Count);
         foreach (var write in command.Writes)
         {
-            if (Put(transaction, write, out var version) is { } rejection)
+            if (Put(transaction, write, isForJob, out var version) is { } rejection)
             {
                 return rejection;
             }
@@ -113,7 +114,7 @@ internal static class ComponentCommands
     private static bool HasRepeatedName(PutComponent command) =>
         command.Writes.DistinctBy(write => write.Name, StringComparer.Ordinal).Count() < command.Writes.Count;
 
-    private static CommandReply? Put(StateTransaction transaction, ComponentWrite write, out long version)
+    private static CommandReply? Put(StateTransaction transaction, ComponentWrite write, bool isForJob, out long version)
     {
         version = 0;
         if (Read(write, transaction.State.Cluster!.ClusterVersion, out var spec) is { } invalid)
@@ -133,6 +134,12 @@ internal static class ComponentCommands
             return Reply.Conflict(
                 $"component {write.Name} is being deleted; apply it again when 'pryvd component list' no longer shows it"
             );
+        }
+
+        var isUndoneDeletion = isRollback && old is null;
+        if (!isForJob && !isUndoneDeletion && Clones.FindForbiddenChange(old?.Spec, spec) is { } forbidden)
+        {
+            return Reply.Conflict(forbidden);
         }
 
         if (old is not null && WouldOrphanData(transaction, old.Spec, spec))
@@ -244,7 +251,9 @@ internal static class ComponentCommands
         long released = 0;
         if (spec.Hooks.ContainsKey(HookNames.Release))
         {
-            released = isRollback || keepsRunning ? item.RunVersion : old?.Released ?? 0;
+            // The data of a new clone has already been through the hook.
+            var isNewClone = old is null && spec.Cloned is not null;
+            released = isRollback || keepsRunning || isNewClone ? item.RunVersion : old?.Released ?? 0;
         }
 
         item = item with { Released = released };

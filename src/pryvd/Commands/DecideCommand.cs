@@ -204,6 +204,11 @@ internal static partial class DecideCommand
                 };
         }
 
+        if (placed.AwaitsCloneData)
+        {
+            placed = placed with { Wanted = false };
+        }
+
         // The old status belongs to another generation.
         transaction.RemoveStatus(instance);
         transaction.Remove(Tables.OrphanedHomes, transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance));

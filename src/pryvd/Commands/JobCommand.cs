@@ -43,6 +43,11 @@ internal static class JobCommand
             return rejection;
         }
 
+        if (command.CloneWrite is { } write && CloneCommands.Apply(transaction, write) is { } refusedClone)
+        {
+            return refusedClone;
+        }
+
         foreach (var nodeChange in command.Nodes)
         {
             if (OperateCommand.Apply(transaction, nodeChange) is { Code: not ReplyCodes.Ok } refused)

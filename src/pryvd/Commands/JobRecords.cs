@@ -41,6 +41,7 @@ public static class JobRecords
             Changed = job.Changed.Value,
             Job = record,
             Saved = { change.Saved },
+            CloneWrite = change.CloneChange is { } clone ? ToProto(clone) : null,
             Nodes = { change.Nodes.Select(requested => new OperateNode { Node = requested.Node, Action = requested.Action }) },
             Decisions = { change.Instances.Select(ToProto) },
             Users =
@@ -59,6 +60,14 @@ public static class JobRecords
             },
         };
     }
+
+    private static CloneWrite ToProto(CloneChange change) =>
+        new()
+        {
+            Name = change.Name,
+            SpecJson = change.Spec is null ? "" : Model.Components.SpecJson.Write(change.Spec),
+            IsNew = change.IsNew,
+        };
 
     private static Decision ToProto(JobDecision requested)
     {

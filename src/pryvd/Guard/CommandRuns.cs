@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Guard.Isolation;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Protocol;
 
@@ -26,8 +27,9 @@ internal sealed class CommandRuns(string marker)
             ? (int)Math.Clamp(end - BootClock.NowMs(), 0, int.MaxValue)
             : -1;
 
+    /// <param name="alive">The running programs. A command of an isolated clone joins those of its instance.</param>
     /// <exception cref="GuardException">The command could not be started.</exception>
-    public void Start(GuardCommand request, GuardCaller caller, ulong id)
+    public void Start(GuardCommand request, GuardCaller caller, ulong id, IEnumerable<Run> alive)
     {
         if (_runs.Count >= MaxCommands)
         {
@@ -37,7 +39,7 @@ internal sealed class CommandRuns(string marker)
         }
 
         var line = $"{MarkedCommands.Variable}={marker}.{++_startedCount}";
-        var pid = Spawner.Spawn(request, request.Environment.Append(line));
+        var pid = Sandbox.Spawn(request.Isolation, alive, () => Spawner.Spawn(request, request.Environment.Append(line)));
         var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
         _runs.Add(new CommandRun(caller, id, process, line, BootClock.NowMs() + Math.Max(0, request.TimeoutMs)));
     }

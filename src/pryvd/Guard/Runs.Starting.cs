@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Guard.Isolation;
 using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
@@ -92,7 +93,8 @@ internal sealed partial class Runs
     {
         run.IsChild = true;
         run.Pipes = OutputPipes.Create(folder.PipesOf(run.Key));
-        return Spawner.Spawn(request, request.Environment.Append(MarkerOf(run.Key)), run.Pipes);
+        var environment = request.Environment.Append(MarkerOf(run.Key));
+        return Sandbox.Spawn(request.Isolation, Alive, () => Spawner.Spawn(request, environment, run.Pipes));
     }
 
     private void OnStarted(Run run)
@@ -114,6 +116,7 @@ internal sealed partial class Runs
         run.Process = ProcessHandle.Open(pid);
         run.Record.StartTicks = ProcessTable.Find(pid)?.StartTicks ?? 0;
         AddOutput(run);
+        StartForwarding(run);
         Save(run);
         var startedAs = run switch
         {
@@ -159,6 +162,7 @@ internal sealed partial class Runs
             LogFolder = request.LogFolder,
             LogFileBytes = request.LogFileBytes,
             LogFiles = request.LogFiles,
+            Forwarding = request.Isolation?.Forwarding,
         };
     }
 }

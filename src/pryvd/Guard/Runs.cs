@@ -129,7 +129,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     /// <summary>Finds a process that listens on the port and was started before the instance's program.</summary>
     public GuardStranger FindPortOwner(RunKey key, int port) =>
-        Find(key) is { IsAlive: true, Record.StartTicks: > 0 and var ticks }
+        Find(key) is { IsAlive: true, Record: { Forwarding: null, StartTicks: > 0 and var ticks } }
         && Listeners.FindOlderListener(port, ticks) is { } pid
             ? new GuardStranger { Pid = pid, Program = Path.GetFileName(ProcessTable.ExecutableOf(pid)) ?? "" }
             : new GuardStranger();
@@ -177,6 +177,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         {
             fence.Add(run.Key, run.Group, run.IsLeased ? run.Record.Run.LeaseEndBootMs : null);
             AddOutput(run);
+            StartForwarding(run);
         }
     }
 
@@ -212,6 +213,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
 
         run.Record.Run.End = end;
+        StopForwarding(run);
         Save(run);
         if (mayHaveMore && !run.LeavesOthers)
         {

@@ -97,6 +97,9 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         IsTime = true,
     };
 
+    /// <summary>How long a standby node keeps snapshots of earlier rounds, where they share blocks. 0 keeps none.</summary>
+    public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168) { Since = 5 };
+
     public static readonly IReadOnlyList<SettingRule> All =
     [
         EventsMaxCount,
@@ -121,6 +124,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         LogsMaxAgeHours,
         Standby,
         StandbyAfter,
+        StandbyHistoryHours,
         PauseLimitMs,
     ];
 

@@ -42,7 +42,17 @@ internal static class DataGates
             return false;
         }
 
-        if (item.Assignment!.Rollback.BlocksStart)
+        if (item.Assignment!.AwaitsCloneData)
+        {
+            var isAbandoned = JobRules.OpenJobOn(builder.Input.State, item.Instance) is null;
+            var reason = isAbandoned
+                ? $"its data was never copied; 'pryvd component delete {item.Component.Name} --purge' deletes the clone"
+                : "its data is being copied from the original";
+            builder.Wait(item, reason, isAbandoned);
+            return false;
+        }
+
+        if (item.Assignment.Rollback.BlocksStart)
         {
             var needsPerson = !HasStandbyCandidate(builder.Input, item.Assignment);
             builder.Wait(item with { ByTime = !needsPerson }, CopyWait(builder.Input, item.Assignment), needsPerson);

@@ -56,7 +56,7 @@ internal static class UnsetVariables
     ) =>
         [
             .. keys.Where(item =>
-                    !item.Names.Any(name => VarResolution.Find(state.Vars, node.Name, node.Group, component, name) is not null)
+                    !item.Names.Any(name => VarResolution.Find(state, node.Name, node.Group, component, name) is not null)
                 )
                 .Select(item => item.Key),
         ];

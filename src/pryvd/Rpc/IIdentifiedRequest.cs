@@ -70,6 +70,8 @@ namespace Pryv.V1
 
     public sealed partial class RestoreCopyRequest : IIdentifiedRequest;
 
+    public sealed partial class CreateCloneRequest : IIdentifiedRequest;
+
     public sealed partial class CreateBackupRequest : IIdentifiedRequest;
 
     public sealed partial class SwitchOverRequest : IStartingRequest;

@@ -114,7 +114,9 @@ public sealed class ReadView
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
         var group = State.Nodes.FindActive(node)?.Group ?? State.Commissioned.GetValueOrDefault(node)?.Group ?? "";
-        return VarResolution.Resolve(State.Vars, node, group, component, []);
+        var original = Model.Components.Clones.OriginalOf(State, component);
+        IReadOnlyList<ExtraVar> ofClone = original == component ? [] : [.. State.Vars.InScope(VarScope.ForComponent(component))];
+        return VarResolution.Resolve(State.Vars, node, group, original, ofClone);
     }
 
     /// <summary>Returns the events after a position, oldest first.</summary>

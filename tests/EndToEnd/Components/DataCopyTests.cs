@@ -73,6 +73,59 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Contains(await ListAsync(), copy => Text(copy, "reason") == "replaced");
     }
 
+    [LabFact("rsync")]
+    public async Task Restoring_the_standby_of_a_dead_node_fails_over_once_the_machine_is_known_to_be_off()
+    {
+        await Nodes.FormThreeAsync();
+        await ApplyAsync("standby: 1s\n");
+        var home = await HomeNodeAsync();
+        await File.WriteAllTextAsync(DataFile(home), "copied");
+        var writtenAt = DateTimeOffset.UtcNow.AddSeconds(1);
+        await Until.Holds("the standby has the file", async () =>
+            (await ListAsync()).Any(copy => Text(copy, "role") == "standby" && TimeOf(copy) > writtenAt)
+        );
+        var standby = (await ListAsync()).Single(copy => Text(copy, "role") == "standby");
+        var keeper = Nodes.Nodes.Single(node => node.Name == Text(standby, "node"));
+
+        home.Kill();
+        await Until.Holds("the node is dead", async () =>
+            (await keeper.CliJson("node", "show", home.Name)).Out.Contains("\"dead\"", StringComparison.Ordinal)
+        );
+        (await keeper.Cli("data", "restore", Text(standby, "id")!, "--yes")).Exits(1);
+        (await keeper.Cli("data", "restore", Text(standby, "id")!, "--yes", "--machine-off", "--timeout", "40s")).Ok();
+
+        Assert.Equal("copied", await File.ReadAllTextAsync(DataFile(keeper)));
+    }
+
+    [LabFact("rsync")]
+    public async Task A_folder_without_a_marker_is_adopted_and_restored_data_is_thawed_once()
+    {
+        await Nodes.FormOneAsync();
+        var (node, thaws) = (Nodes[0], Nodes[0].PathOf("thaws"));
+        await ApplyAsync($"hooks: {{ freeze: ['true'], thaw: [sh, -c, 'echo >> {thaws}'] }}\n");
+        await File.WriteAllTextAsync(DataFile(node), "first");
+        var found = Directory.CreateDirectory($"{node.DataDir}/homes/notes/0.found").FullName;
+        await File.WriteAllTextAsync($"{found}/data", "found");
+        var id = Text((await ListAsync()).Single(copy => Text(copy, "role") == "orphaned"), "id")!;
+        Assert.NotEqual(0, (await node.Cli("data", "restore", id, "--yes")).ExitCode);
+        Assert.Equal("first", await File.ReadAllTextAsync(DataFile(node)));
+
+        (await node.Cli("component", "stop", "notes", "--yes")).Ok();
+        Directory.Move($"{node.DataDir}/homes/notes/0", $"{node.DataDir}/homes/notes/0.former-1");
+        (await node.Cli("component", "start", "notes")).Ok();
+        await StateAsync("data_lost");
+        await RestoreAsync(id, node, "found");
+        await StateAsync("healthy");
+        Assert.Single(await File.ReadAllLinesAsync(thaws));
+
+        await RestoreAsync(Text((await ListAsync()).Single(copy => Text(copy, "role") == "retired"), "id")!, node, "first");
+        Assert.Equal(2, (await File.ReadAllLinesAsync(thaws)).Length);
+
+        Task StateAsync(string state) => Until.Holds($"the instance is {state}", async () =>
+            (await node.Components.GetComponentAsync(new() { Name = "notes" })).Component.Instances[0].State == state
+        );
+    }
+
     [LabFact("unshare", "nsenter", "mount")]
     public async Task The_last_good_copy_needs_consent_and_no_deletion_crosses_a_mount()
     {
@@ -110,6 +163,9 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
     }
 
     private static string? Text(JsonElement item, string key) => item.GetProperty(key).GetString();
+
+    private static DateTimeOffset? TimeOf(JsonElement copy) =>
+        Text(copy, "time") is null ? null : copy.GetProperty("time").GetDateTimeOffset();
 
     private static string DataFile(Node node) => $"{node.DataDir}/homes/notes/0/data";
 

@@ -73,6 +73,10 @@ public sealed record AgentPaths(string Data)
     /// </summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
+    /// <summary>The snapshot of an instance's standby at a time, in milliseconds of the cluster's time.</summary>
+    public string History(InstanceId instance, long timeMs) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyPolicy.HistorySuffix}{timeMs}");
+
     /// <summary>The folder in which the source node retains an instance's old data after a job has moved the instance.</summary>
     public string MovedAway(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{MovedSuffix}{job}");

@@ -35,6 +35,8 @@ internal static class PartNetworks
                         .Spec.Ports.Where(port =>
                             port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment)
                         )
+                        // The guard forwards the ports of an isolated clone.
+                        .Where(_ => assignment.Spec.Cloned is not { IsIsolated: true })
                         .SelectMany(port =>
                             HostsOf(port, self)
                                 .Select(host => new PublishedPort(

@@ -59,6 +59,7 @@ public static class StartRequestBuilder
                     )
                     .Select(port => assignment.Ports[port.Name]),
             ],
+            ForwardedPorts = CloneView.ForwardedPorts(assignment, self),
             Stop = spec.Stop,
             Limits = spec.Limits,
             LogFolder = self.Paths.LogsOf(assignment.Instance),
@@ -138,6 +139,7 @@ public static class StartRequestBuilder
         Configuration configuration
     )
     {
+        (assignment, self) = (CloneView.AssignmentOf(assignment), CloneView.SelfOf(assignment, self));
         var data = self.Paths.DataOf(assignment);
         var all = EnvironmentOf(VersionKey.For(assignment), assignment.Spec, self);
         all["HOME"] = data;
@@ -173,6 +175,11 @@ public static class StartRequestBuilder
             AddRole(all, assignment, role);
         }
 
+        if (assignment.Spec.Cloned is { } clone)
+        {
+            AddClone(all, assignment, clone);
+        }
+
         if (assignment.Spec.Files.Count > 0)
         {
             all[InstanceVariables.Files] = self.Paths.FilesOf(assignment.Instance);
@@ -188,6 +195,20 @@ public static class StartRequestBuilder
             assignment.Spec,
             configuration
         );
+    }
+
+    private static void AddClone(SortedDictionary<string, string> all, Assignment assignment, CloneSpec clone)
+    {
+        all[InstanceVariables.CloneOf] = clone.Of;
+        if (clone.IsIsolated)
+        {
+            all[InstanceVariables.Isolated] = "1";
+        }
+
+        if (clone.IsPrimary)
+        {
+            AddRole(all, assignment, new RoleInfo(InstanceRole.Primary, Primary: null));
+        }
     }
 
     private static void AddRole(SortedDictionary<string, string> all, Assignment assignment, RoleInfo role)

@@ -63,6 +63,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
             ("", false) => copy with { Role = CopyRole.Home },
             (AgentPaths.StandbySuffix, false) => copy with { Role = CopyRole.Standby },
             (AgentPaths.StagingSuffix or AgentPaths.CopyingSuffix, true) => copy with { Role = CopyRole.Staging, Job = number },
+            (CopyPolicy.HistorySuffix, true) => copy with { Role = CopyRole.History, TimeMs = number },
             (AgentPaths.MovedSuffix, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Moved, Job = number },
             (AgentPaths.RetiredSuffix, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Replaced },
             _ => orphan,
@@ -99,6 +100,12 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     /// <param name="cancel">Cancels the measurement. The record is then returned unchanged.</param>
     public async Task<DataCopy> MeasureAsync(DataCopy copy, long nowMs, CancellationToken cancel)
     {
+        // The size of a history snapshot would mislead, because it shares its blocks with the others.
+        if (copy.Role == CopyRole.History)
+        {
+            return copy;
+        }
+
         var folder = copy.Role == CopyRole.PreUpdate ? copy.DataFolder : copy.Folder;
         if (await FolderUsage.MeasureAsync($"{paths.Homes}/{folder}", HomeMarker.FileName, cancel) is not { } usage)
         {
@@ -127,6 +134,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
             return copy.Role switch
             {
                 CopyRole.Home => [ReadHome(copy, path)],
+                CopyRole.History => [WithMarker(copy, HomeMarker.TryRead(path))],
                 CopyRole.Retired => [ReadRetired(copy, path, stat.Inode)],
                 CopyRole.Standby => ReadStandby(copy, new StandbyFolder(path)),
                 _ => [copy],

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryvd.Agent.Core;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 
@@ -28,7 +29,19 @@ internal sealed class CopyRetention(CopyCatalog catalog)
             .Select(decision => new NodeWarning(NodeWarningKind.MountBlocksCleanup, decision.Copy.MountPoint));
 
     public IReadOnlyList<RetentionDecision> Plan(IReadOnlyList<DataCopy> copies, ClusterState state, DateTimeOffset now) =>
-        CopyPolicy.PlanRetention(copies, state, now.ToUnixTimeMilliseconds(), RunningSince.ToUnixTimeMilliseconds());
+        CopyPolicy.PlanRetention(
+            copies,
+            state,
+            now.ToUnixTimeMilliseconds(),
+            RunningSince.ToUnixTimeMilliseconds(),
+            copies.Any(copy => copy.Role == CopyRole.History) && IsShortForHistory(catalog.Paths)
+        );
+
+    public static bool IsShortForHistory(AgentPaths paths)
+    {
+        var disk = new DriveInfo(paths.Homes);
+        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace, disk.TotalSize);
+    }
 
     /// <summary>Scans the data folders and applies the retention policy. The cluster state must be current.</summary>
     /// <returns>Messages for the log.</returns>
@@ -99,7 +112,8 @@ internal sealed class CopyRetention(CopyCatalog catalog)
 
         if (action == RetentionAction.Delete)
         {
-            return Delete(copy) ? $"Deleted {PathOf(copy)}, which is no longer needed" : null;
+            // History expires with every round, which would fill the log.
+            return Delete(copy) && copy.Role != CopyRole.History ? $"Deleted {PathOf(copy)}, which is no longer needed" : null;
         }
 
         lock (CopyStore.RenameLock)

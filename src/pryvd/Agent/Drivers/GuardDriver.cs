@@ -25,6 +25,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     private readonly GuardFolder _folder;
     private readonly GuardLauncher _launcher;
+    private readonly CloneIsolation _isolation;
     private readonly SemaphoreSlim _opening = new(1);
     private GuardConnection? _connection;
     private volatile string _release = GuardProcess.Release;
@@ -41,6 +42,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     internal GuardDriver(string dataDir, IReadOnlyList<string> pryvdCommand)
     {
         _folder = GuardFolder.In(dataDir);
+        _isolation = new CloneIsolation(new Core.AgentPaths(Path.GetFullPath(dataDir)));
         _launcher = new GuardLauncher(pryvdCommand, Path.GetFullPath(dataDir));
     }
 
@@ -86,7 +88,18 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             );
         }
 
-        var reply = await CallAsync(() => GuardMessages.RequestOf(request), ct);
+        var isolation = _isolation.For(request.Environment, request.ForwardedPorts);
+        if (isolation is not null)
+        {
+            CloneIsolation.RequireSupport((await ConnectionAsync(ct)).Version);
+        }
+
+        if (isolation is not null && request.Container is { Network.Mode: "" })
+        {
+            await CloneIsolation.CloseNodeAsync(this, ct);
+        }
+
+        var reply = await CallAsync(() => GuardMessages.RequestOf(request, isolation), ct);
         return GuardMessages.InstanceOf(reply.Run);
     }
 
@@ -166,6 +179,12 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     public async Task<CommandExit?> RunAsync(CommandRequest command, CancellationToken ct)
     {
         var connection = await CommandsAsync(ct);
+        var isolation = _isolation.For(command.Environment, []);
+        if (isolation is not null)
+        {
+            CloneIsolation.RequireSupport(connection.Version);
+        }
+
         if (connection.Version < GuardFrames.WithCommands && command.Inside is null)
         {
             return null;
@@ -194,6 +213,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
 
         var request = new GuardRequest { Command = GuardMessages.CommandOf(command) };
+        request.Command.Isolation = isolation;
         command.OnStarted?.Invoke(
             new RunningCommand(
                 signal =>

@@ -8,6 +8,15 @@ namespace Pryvd.Agent.Drivers;
 /// <summary>Translates between the driver's records and the guard's messages.</summary>
 internal static class GuardMessages
 {
+    /// <param name="isolation">Null unless the program belongs to an isolated clone.</param>
+    public static GuardRequest RequestOf(StartRequest request, GuardIsolation? isolation)
+    {
+        var message = RequestOf(request);
+        var order = message.Start ?? message.StartContainer?.Order ?? message.StartUnit.Order;
+        order.Isolation = isolation;
+        return message;
+    }
+
     public static GuardRequest RequestOf(StartRequest request) =>
         request.Driver switch
         {

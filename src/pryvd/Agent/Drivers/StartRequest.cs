@@ -46,6 +46,9 @@ public sealed record StartRequest
     /// <summary>Ports that the cluster assigned automatically. No other process may be listening on them.</summary>
     public IReadOnlyList<int> AutoPorts { get; init; } = [];
 
+    /// <summary>For an isolated clone: the ports of the node that the driver forwards to the program.</summary>
+    public IReadOnlyList<PublishedPort> ForwardedPorts { get; init; } = [];
+
     public required StopPolicy Stop { get; init; }
 
     public required ResourceLimits Limits { get; init; }

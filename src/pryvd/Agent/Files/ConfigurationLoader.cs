@@ -162,9 +162,10 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
             return Task.FromResult(file.Template);
         }
 
+        var self = CloneView.SelfOf(assignment, data.Self);
         List<(string, FluidValue)> names =
         [
-            ("instance", TemplateValues.OwnInstance(assignment, data.Self, data.Group, _role)),
+            ("instance", TemplateValues.OwnInstance(CloneView.AssignmentOf(assignment), self, data.Group, _role)),
             ("var", new VariableLookup("", key => FindAsync(key, cancel), Unset)),
             (
                 "instances",

@@ -23,7 +23,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     public string Group => _group;
 
     /// <summary>Resolves a variable for a component on this node. Returns null if it is not set.</summary>
-    public ExtraVar? Variable(string component, string key) => VarResolution.Find(state.Vars, self.Name, _group, component, key);
+    public ExtraVar? Variable(string component, string key) => VarResolution.Find(state, self.Name, _group, component, key);
 
     /// <summary>Returns the role of a replica, or null if the instance is not replicated.</summary>
     public RoleInfo? RoleOf(Assignment assignment) => RoleInfo.From(state, assignment);

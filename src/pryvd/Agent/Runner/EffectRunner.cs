@@ -511,7 +511,11 @@ internal sealed class EffectRunner : IAsyncDisposable
         await _driverCalls.WaitAsync(_stop);
         try
         {
-            request = await _context.Network.PrepareAsync(request, _stop);
+            if (!CloneIsolation.AppliesTo(request.Environment))
+            {
+                request = await _context.Network.PrepareAsync(request, _stop);
+            }
+
             var run = await _context.Driver.StartAsync(
                 request.Container is null ? OnMachine(request) : await CompleteAsync(request),
                 _stop

@@ -354,9 +354,10 @@ internal sealed class RemovedUserCleaner(
 
     private HomeUsers UsersOf(InstanceId instance, HomeMarker marker)
     {
-        var (users, first) = (store.Users, instance.First);
+        // No job deletes users from a clone, so it is always checked like restored data, against the users of its original.
+        var (users, first) = (store.Users, Clones.OriginOf(State, instance).First);
         return new HomeUsers(
-            marker,
+            first == instance.First ? marker : marker with { IsReturned = true },
             users.Removed(first, marker.Left),
             key => users.Get(first.Component, key),
             key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null

@@ -21,6 +21,7 @@ internal static class ComponentApply
         {
             Description = "Apply a compose project even if a service would not see data that it sees in compose",
         };
+        var rehearsal = new RehearsalOptions();
         var yes = Flags.Yes();
         return new Verb(
             "apply",
@@ -28,6 +29,7 @@ internal static class ComponentApply
             "pryvd component apply core.yaml registry.yaml",
             "pryvd component apply core.yaml --yes --timeout 2m",
             "pryvd component apply compose.yaml",
+            "pryvd component apply shop.yaml --rehearse",
             "pryvd component apply wiki.yaml --pull"
         )
         {
@@ -36,14 +38,24 @@ internal static class ComponentApply
             pull,
             noBuild,
             withoutData,
+            rehearsal.Rehearse,
+            rehearsal.Keep,
+            rehearsal.NoIsolation,
             detach,
             yes,
         }.WithAction(globals, async call =>
         {
+            var rehearse = rehearsal.Read(call);
             var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull), isBuilt: !call.Value(noBuild));
             if (loaded.Secrets.Project is { } project)
             {
                 await project.ConfirmAsync(call, call.Value(yes), call.Value(withoutData));
+            }
+
+            if (rehearse is not null)
+            {
+                await new CloneFlow(call, call.Value(yes)).RehearseAsync(loaded, rehearse, call.Value(detach));
+                return;
             }
 
             await new ApplyFlow(call, loaded).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));

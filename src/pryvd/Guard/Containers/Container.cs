@@ -36,7 +36,8 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <exception cref="EngineUnresponsiveException">The container may be running, or may still start.</exception>
     public int Start(GuardContainerOrder request, string marker, Func<bool> isWanted)
     {
-        var shared = network.Length > 0 ? new InstanceNetwork(engine, network, guard) : null;
+        var isIsolated = request.Order.Isolation is not null;
+        var shared = network.Length > 0 ? new InstanceNetwork(engine, network, guard) { IsIsolated = isIsolated } : null;
         shared?.BeginJoin();
         try
         {

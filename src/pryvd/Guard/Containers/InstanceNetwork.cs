@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
+using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pryv.Internal.V1;
@@ -14,6 +15,12 @@ namespace Pryvd.Guard.Containers;
 /// <param name="guard">The id of this guard.</param>
 internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 {
+    /// <summary>The start of the interface name of every isolated network, by which firewall rules match them.</summary>
+    public const string IsolatedBridgePrefix = "pryvdc";
+
+    /// <summary>With the prefix, this fits the 15 characters that an interface name may have.</summary>
+    private const int BridgeHashBytes = 4;
+
     private const int MaxAttempts = 5;
 
     // Both engines use this word in the error that they return when no subnet is free.
@@ -26,6 +33,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     // Number of containers that are about to join each network.
     private static readonly Dictionary<string, int> _joining = [];
+
+    /// <summary>Whether the network belongs to an isolated clone, and therefore has no route to the outside.</summary>
+    public bool IsIsolated { get; init; }
 
     /// <summary>
     /// Blocks <see cref="Remove"/> until <see cref="EndJoin"/> is called, because the engine considers the network unused until a
@@ -58,6 +68,11 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     {
         lock (_gate)
         {
+            if (Find() is { } previous && IsInternal(previous) != IsIsolated)
+            {
+                engine.Delete($"/networks/{name}");
+            }
+
             var found = requested.Range.Length > 0 ? WithRange(requested, component) : Find() ?? Create();
             var range = RangeOf(found);
             var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1;
@@ -185,6 +200,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             ? value.GetString()
             : null;
 
+    private static bool IsInternal(JsonElement network) =>
+        network.TryGetProperty("Internal", out var value) && value.ValueKind == JsonValueKind.True;
+
     private static string NameOf(JsonElement network) => network.GetProperty("Name").GetString()!;
 
     private static JsonObject IpamConfig(string subnet, string gateway) =>
@@ -239,6 +257,14 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         if (range is not null)
         {
             body["IPAM"] = range;
+        }
+
+        if (IsIsolated)
+        {
+            var hash = SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(name));
+            var bridge = IsolatedBridgePrefix + Convert.ToHexStringLower(hash, 0, BridgeHashBytes);
+            body["Internal"] = true;
+            body["Options"] = new JsonObject { ["com.docker.network.bridge.name"] = bridge };
         }
 
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());

@@ -23,7 +23,7 @@ internal static class NetworkSettings
         var host = (JsonObject)body["HostConfig"]!;
         if (network is null || request.Network is not { } requested)
         {
-            host["NetworkMode"] = "host";
+            host["NetworkMode"] = request.Order.Isolation is null ? "host" : None;
         }
         else if (requested.Of.Length > 0)
         {

@@ -14,6 +14,19 @@ internal static class Listeners
     /// <summary>Whether any process listens on the port. Unlike finding that process, this needs no privileges.</summary>
     public static bool IsTaken(int port) => SocketsOf(port).Count > 0;
 
+    /// <summary>Returns the ports on which any process of a network namespace listens.</summary>
+    /// <param name="folder">The folder with the tables of that namespace: /proc/PID/net.</param>
+    public static HashSet<int> PortsIn(string folder) =>
+        [
+            .. _tables
+                .Select(table => Path.Combine(folder, Path.GetFileName(table)))
+                .Where(File.Exists)
+                .SelectMany(File.ReadLines)
+                .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+                .Where(fields => fields.Length > InodeAt && fields[StateAt] == Listening)
+                .Select(fields => int.Parse(fields[LocalAt].Split(':')[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
+        ];
+
     /// <summary>
     /// Finds a process that listens on the port and started before the given time. Returns null if no process listens. Also
     /// returns null if a newer process listens too, because the instance then owns the port.

@@ -153,7 +153,7 @@ internal sealed class GuardCalls(
         }
         else
         {
-            commands.Start(command, caller, id);
+            commands.Start(command, caller, id, runs.Alive);
         }
     }
 

@@ -12,7 +12,7 @@ internal static class GuardFrames
     public const int MaxMessageBytes = 2 << 20;
 
     /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
-    public const int Version = 7;
+    public const int Version = 8;
 
     /// <summary>
     /// The first protocol version in which the guard runs commands and stores the stop settings of each process. Until 0.6: the
@@ -46,6 +46,9 @@ internal static class GuardFrames
     /// for containers.
     /// </summary>
     public const int WithOwnSettings = 7;
+
+    /// <summary>The first protocol version that isolates clones.</summary>
+    public const int WithIsolation = 8;
 
     /// <summary>Since this version commands have a standard input.</summary>
     public const int WithInput = 4;

@@ -141,6 +141,9 @@ public sealed record Assignment
 
     public RollbackData Rollback { get; init; } = RollbackData.None;
 
+    /// <summary>Whether this is an instance of a clone that must not start, because its data has not been copied yet.</summary>
+    public bool AwaitsCloneData => Spec is { Cloned: not null, KeepsData: true } && History.Lineage == 0;
+
     public DataHistory History { get; init; } = DataHistory.None;
 
     /// <summary>Increased to request a restart. The agent restarts an instance that was started with a lower value.</summary>

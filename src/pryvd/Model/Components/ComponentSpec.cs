@@ -214,6 +214,9 @@ public sealed record ComponentSpec
     /// <summary>Whether cluster-wide backups include the component's data.</summary>
     public bool Backup { get; init; } = true;
 
+    /// <summary>Null unless the component is a clone of another one.</summary>
+    public CloneSpec? Cloned { get; init; }
+
     public bool IsReplicated => Replicas > 1;
 
     /// <summary>Total number of replicas across all instances.</summary>

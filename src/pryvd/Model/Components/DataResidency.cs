@@ -24,7 +24,7 @@ public static class DataResidency
     /// </summary>
     private static TagConstraint? ConstraintOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode)
     {
-        if (spec.StaysIn.Length == 0 || (NodeOf(state, instance) ?? initialNode) is not { } node)
+        if (spec.StaysIn.Length == 0 || (LocationOf(state, instance) ?? initialNode) is not { } node)
         {
             return null;
         }
@@ -56,6 +56,13 @@ public static class DataResidency
             && (TagOf(source, key) ?? "") == (TagOf(target, key) ?? "")
         );
 
+    /// <summary>Returns true if a node is outside the place in which the data of the instance must stay.</summary>
+    public static bool Excludes(ClusterState state, InstanceId instance, NodeId node) =>
+        KeyOf(state, instance.Component) is { Length: > 0 } key
+        && NodeOf(state, instance) is { } home
+        && state.Nodes.Find(node) is { } other
+        && (TagOf(home, key) ?? "") != (TagOf(other, key) ?? "");
+
     /// <summary>Returns the tag key in the component's 'stays_in' setting, or an empty string.</summary>
     public static string KeyOf(ClusterState state, string component) =>
         state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
@@ -69,4 +76,8 @@ public static class DataResidency
             is { } assignment
             ? state.Nodes.Find(assignment.Node)
             : null;
+
+    /// <summary>An instance of a clone that has no node yet belongs where the original instance is.</summary>
+    private static Node? LocationOf(ClusterState state, InstanceId instance) =>
+        NodeOf(state, instance) ?? NodeOf(state, Clones.OriginOf(state, instance));
 }

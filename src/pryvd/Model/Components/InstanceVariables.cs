@@ -95,6 +95,14 @@ public static class InstanceVariables
     /// <summary>Absolute path of the folder to which the backup hook writes.</summary>
     public const string Backup = Prefix + "BACKUP";
 
+    /// <summary>
+    /// For a clone: the name of the original component. Like <see cref="Bind"/>, it is only set in the environment.
+    /// </summary>
+    public const string CloneOf = Prefix + "CLONE_OF";
+
+    /// <summary>Set to 1 for a clone that cannot open connections.</summary>
+    public const string Isolated = Prefix + "ISOLATED";
+
     private const string Port = Prefix + "PORT_";
     private const string PrimaryPort = Prefix + "PRIMARY_PORT_";
 
@@ -134,7 +142,9 @@ public static class InstanceVariables
 
     /// <summary>Returns the variables that describe a replica's role and its primary.</summary>
     public static IEnumerable<string> ForReplicas(ComponentSpec spec) =>
-        spec.IsReplicated ? [Role, Copy, Primary, PrimaryAddress, .. spec.Ports.Select(port => PrimaryPortOf(port.Name))] : [];
+        spec is { IsReplicated: true } or { Cloned.IsPrimary: true }
+            ? [Role, Copy, Primary, PrimaryAddress, .. spec.Ports.Select(port => PrimaryPortOf(port.Name))]
+            : [];
 
     private static string Upper(string name) => name.ToUpperInvariant().Replace('-', '_').Replace('.', '_');
 }

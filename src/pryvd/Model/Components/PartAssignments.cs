@@ -33,6 +33,7 @@ public static class PartAssignments
             Exclusive = parent.Exclusive,
             Ports = parent.Ports,
             Routes = parent.Routes,
+            Cloned = parent.Cloned,
             Update = IsVerifiedAt(parent, part.Name) ? parent.Update : null,
             Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
         };

@@ -22,6 +22,7 @@ public static partial class SpecRules
             .. Placement(spec),
             .. Update(spec),
             .. Routes(spec),
+            .. Cloning(spec),
             .. Size(spec),
         ];
 

@@ -89,6 +89,7 @@ public static partial class SpecRules
                 .. Hooks(spec, hasVars),
                 .. Routes(spec),
                 .. Traffic(spec),
+                .. Cloning(spec),
                 .. Size(spec),
             ];
 

@@ -67,7 +67,8 @@ public static partial class CopyPolicy
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node, IReadOnlyList<DataCopy> catalog)
     {
         var retired = catalog
-            .Where(copy => copy.Node == node && copy.Role is CopyRole.Retired or CopyRole.Standby && IsGood(copy))
+            .Where(copy => copy.Node == node && copy.Role is CopyRole.Retired or CopyRole.Standby or CopyRole.History)
+            .Where(IsGood)
             .Where(copy => AssignmentOfCopy(state, copy) is { } assignment && IsHomeUnavailable(state, assignment))
             .Where(copy => !catalog.Any(other => IsNewerElsewhere(state, other, copy)))
             .Select(copy => new LastCopy(copy.Instance!.Value, LastCopyKind.Retired));

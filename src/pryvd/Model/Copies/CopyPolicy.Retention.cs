@@ -29,11 +29,13 @@ public static partial class CopyPolicy
     /// <param name="copies">All data copies on one node.</param>
     /// <param name="runningSinceMs">Since when the node has run without a clock jump. A data copy that expired earlier is
     /// retained for another day, because the outage may also have destroyed the current data.</param>
+    /// <param name="isDiskShort">Whether history must give way; see <see cref="IsShortForHistory"/>.</param>
     public static IReadOnlyList<RetentionDecision> PlanRetention(
         IReadOnlyList<DataCopy> copies,
         ClusterState state,
         long nowMs,
-        long runningSinceMs = 0
+        long runningSinceMs = 0,
+        bool isDiskShort = false
     )
     {
         var byInstance = copies.ToLookup(copy => copy.Instance);
@@ -51,7 +53,8 @@ public static partial class CopyPolicy
             decisions.Add(isBlocked ? new RetentionDecision(copy, RetentionAction.Blocked, copy) : decision);
         }
 
-        return decisions;
+        var history = ObsoleteHistory(copies, new RetentionContext(state, nowMs, runningSinceMs, null, null), isDiskShort);
+        return [.. decisions, .. history.Where(copy => copy.MountPoint.Length == 0).Select(Deletion)];
     }
 
     /// <summary>
@@ -222,6 +225,7 @@ public static partial class CopyPolicy
                 CopyRole.Staging => !IsJobOver(state, copy.Job),
                 CopyRole.Standby => assignment?.Standby == copy.Node || IsAwaitedByUpdate(state, copy),
                 CopyRole.PreUpdate => IsAwaitedByUpdate(state, copy),
+                CopyRole.History or CopyRole.Retired => IsBeingCloned(state, instance),
                 _ => false,
             };
     }
@@ -249,7 +253,7 @@ public static partial class CopyPolicy
     /// </summary>
     private static bool IsCopyPurged(ClusterState state, DataCopy copy)
     {
-        if (copy.Role is not (CopyRole.Home or CopyRole.Standby or CopyRole.Retired))
+        if (copy.Role is not (CopyRole.Home or CopyRole.Standby or CopyRole.History or CopyRole.Retired))
         {
             return false;
         }

@@ -86,6 +86,9 @@ public enum CopyRole
     /// <summary>The data from before an update, kept inside the folder of a standby.</summary>
     PreUpdate,
 
+    /// <summary>A snapshot of an earlier standby round, which shares its blocks with the standby.</summary>
+    History,
+
     /// <summary>A former data folder of the instance, retained until it expires.</summary>
     Retired,
 
@@ -117,6 +120,9 @@ public enum CopyReason
 
     /// <summary>The instance was removed by scaling down or by deleting its component.</summary>
     Unassigned,
+
+    /// <summary>The folder is the home of a clone, which started with the data of another instance.</summary>
+    Cloned,
 
     NoMarker,
 

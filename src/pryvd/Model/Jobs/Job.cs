@@ -15,6 +15,9 @@ public sealed record Job
     /// <summary>For how many milliseconds the source node keeps its copy. The default is one day.</summary>
     public static readonly JobField<long?> Keep = JobField.OptionalInteger("keep_ms");
 
+    /// <summary>The component whose data a job copies into a clone.</summary>
+    public static readonly JobField<string> CloneOf = JobField.Text("clone_of");
+
     /// <summary>0 until the job has been started.</summary>
     public long Id { get; init; }
 
@@ -71,6 +74,9 @@ public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
 
     /// <summary>The keys in <see cref="ClusterState.Backups"/> of everything that the step backed up.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
+
+    /// <summary>The change to the job's clone that is applied together with the step, or null.</summary>
+    public CloneChange? CloneChange { get; init; }
 
     /// <summary>True if the step only needs Raft leadership to be transferred to another node.</summary>
     public bool NeedsOtherLeader { get; init; }

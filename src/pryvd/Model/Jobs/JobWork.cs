@@ -66,6 +66,14 @@ public sealed record JobWork
     /// <summary>Lists the remaining data copies that the node stores for the instances in <see cref="Command"/>.</summary>
     public const string UserRemains = "user-remains";
 
+    /// <summary>
+    /// Copies the data of the running instance <see cref="Command"/> into a staging folder. The result is its id.
+    /// </summary>
+    public const string Snapshot = "snapshot";
+
+    /// <summary>Copies the last output of the instance <see cref="Command"/> into the job's output.</summary>
+    public const string CopyOutput = "copy-output";
+
     private const string RunPrefix = "_job-";
 
     /// <summary>EPOCH-INDEX of the command that assigned the task, or empty until that command is applied.</summary>

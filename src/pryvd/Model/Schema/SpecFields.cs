@@ -634,6 +634,15 @@ internal static class SpecFields
                     + "[see daily.md](daily.md#updates-without-a-gap). With `stop_first`, the old process stops first",
                 "`stop_first`",
                 isHotReloadable: true
+            )
+            .Add(
+                "clone",
+                new OptionalCodec<CloneSpec>(CloneCodec.Clone),
+                s => s.Cloned,
+                (s, clone) => s with { Cloned = clone },
+                "set by `pryvd component clone`; the file of a clone must keep it, [see clones.md](clones.md)",
+                "not a clone",
+                scope: KeyScope.Component
             );
     }
 

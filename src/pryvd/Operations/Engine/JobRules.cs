@@ -28,6 +28,8 @@ public static class JobRules
         BackupJob.Kind,
         RestoreJob.Kind,
         RestoreJob.Verification,
+        CloneJob.Kind,
+        RehearsalJob.Kind,
         UserRestoreJob.Kind,
         UserRestoreJob.Verification,
     ];
@@ -232,6 +234,7 @@ public static class JobRules
             Instances = [.. result.Instances],
             Users = [.. result.Users],
             Saved = result.Saved,
+            CloneChange = result.CloneChange,
         };
 
     /// <summary>

@@ -22,6 +22,9 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// <summary>The instances, or the cluster state, that the step backed up.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
+    /// <summary>The change to the job's clone that is applied atomically with a step that waits, or null.</summary>
+    public CloneChange? CloneChange { get; init; }
+
     /// <summary>The step to continue with, or null for the next one in the list.</summary>
     public string? NextStep { get; init; }
 

@@ -23,7 +23,9 @@ public static class RestoreJob
     /// <summary>Special backup id that selects the pre-update snapshot stored on the standby node.</summary>
     public const string PreUpdate = "kept";
 
-    private const string Restored = "restored";
+    /// <summary>Mode of <see cref="JobWork.Put"/>: makes the fetched data the home.</summary>
+    public const string Restored = "restored";
+
     private const string Name = "restore";
     private static readonly JobField<string> Copy = JobField.Text("copy");
     private static readonly JobField<string> Failure = JobField.Text("why");
@@ -335,11 +337,11 @@ public static class RestoreJob
 
     /// <summary>
     /// Runs the post-restore hooks once the instance is running. A container's check hook cannot run earlier, because it runs
-    /// inside the container. The 'thaw' hook is needed because the backup was taken while writes were frozen.
+    /// inside the container. The node has already run the 'thaw' hook, before it reported the instance as healthy.
     /// </summary>
     private static StepResult Check(Job job, StepInput input, Assignment assignment, string message)
     {
-        if (HooksOf(assignment.Spec).Except(job.Get(HooksRun)).FirstOrDefault() is not { } hook)
+        if (HooksOf(input, assignment).Except(job.Get(HooksRun)).FirstOrDefault() is not { } hook)
         {
             return StepResult.Done() with { Job = job.With(Result, message) };
         }
@@ -365,17 +367,25 @@ public static class RestoreJob
         };
     }
 
-    private static IEnumerable<string> HooksOf(ComponentSpec spec) =>
-        new[] { HookNames.CheckRestore, HookNames.Thaw }.Where(hook =>
-            spec.Hooks.ContainsKey(hook)
-            && !RunOnce.AppliesTo(spec)
-            && (
-                hook == HookNames.Thaw
-                || spec.ProcessSpecs.Any(process =>
-                    process.Image is not null && (spec.Parts.Count == 0 || process.Name == spec.Hooks[hook].Part)
-                )
-            )
-        );
+    private static IEnumerable<string> HooksOf(StepInput input, Assignment assignment)
+    {
+        var spec = assignment.Spec;
+        if (RunOnce.AppliesTo(spec))
+        {
+            yield break;
+        }
+
+        if (spec.Hooks.ContainsKey(HookNames.CheckRestore) && PartAssignments.ForHook(assignment, HookNames.CheckRestore).Spec.Image is not null)
+        {
+            yield return HookNames.CheckRestore;
+        }
+
+        // Until 0.6: a node of version 0.4 does not thaw restored data by itself.
+        if (spec.Hooks.ContainsKey(HookNames.Thaw) && input.State.Nodes.Find(assignment.Node)?.CommandVersion < CommandVersions.Fifth)
+        {
+            yield return HookNames.Thaw;
+        }
+    }
 
     private static StepResult StartRollback(Job job, string reason) =>
         job.Get(RolledBack)
@@ -424,7 +434,7 @@ public static class RestoreJob
             var backup => $"backup {backup[..8]}",
         };
 
-    private static JobWork WorkOf(Assignment assignment, string mode) =>
+    internal static JobWork WorkOf(Assignment assignment, string mode) =>
         new()
         {
             Node = assignment.Node,

@@ -20,18 +20,21 @@ public static class RemainingCopies
         long nowMs
     )
     {
-        var candidates = copies.Where(copy => MayHaveUser(copy, instances));
+        var clones = instances.SelectMany(instance => Clones.InstancesFrom(state, instance)).ToList();
+        var candidates = WithoutEarlierHistory([.. copies.Where(copy => MayHaveUser(copy, instances.Concat(clones)))], state);
         foreach (var copy in candidates.Select(copy => CopyPolicy.Describe(copy, state, nowMs)))
         {
             var isClean = copy.Role switch
             {
+                CopyRole.Home when clones.Contains(copy.Instance!.Value) => false,
                 CopyRole.Home => CopyPolicy.IsLive(state, copy) && IsHandledByHook(state, copy.Instance!.Value),
                 CopyRole.Standby => renewed.Contains(copy.Instance!.Value),
                 _ => false,
             };
             if (!isClean)
             {
-                yield return copy;
+                var isLiveClone = copy is { Role: CopyRole.Home, Reason: CopyReason.None } && clones.Contains(copy.Instance!.Value);
+                yield return isLiveClone ? copy with { Reason = CopyReason.Cloned } : copy;
             }
         }
     }
@@ -51,6 +54,11 @@ public static class RemainingCopies
                 $"the data of {copy.Instance}, an instance that was removed,",
                 true
             ),
+            { Reason: CopyReason.Cloned } => (
+                $"the data of the clone {copy.Instance}, until it has run the 'delete' hook or is purged,",
+                false
+            ),
+            { Role: CopyRole.History } => ($"the history of {copy.Instance}, whose last snapshot to expire is", true),
             { Role: CopyRole.Home, Reason: CopyReason.None } => (
                 $"the data of {copy.Instance}, until that replica runs again,",
                 false
@@ -69,6 +77,14 @@ public static class RemainingCopies
         var untilMs = hasEnd && copy.ExpiresMs is { } expiresMs ? Math.Max(expiresMs, nowMs) : 0;
         var folder = copy.Role == CopyRole.PreUpdate ? copy.DataFolder : copy.Folder;
         return string.Create(CultureInfo.InvariantCulture, $"{untilMs} {what} in {homes}/{folder} on {node}");
+    }
+
+    /// <summary>The history of an instance has many snapshots. The one that expires last stands for all of them.</summary>
+    private static IEnumerable<DataCopy> WithoutEarlierHistory(IReadOnlyList<DataCopy> copies, ClusterState state)
+    {
+        var byRole = CopyPolicy.WithHistoryExpiry(copies, state).ToLookup(copy => copy.Role == CopyRole.History);
+        var lastToExpire = byRole[true].GroupBy(copy => copy.Instance).Select(history => history.MaxBy(copy => copy.ExpiresMs)!);
+        return byRole[false].Concat(lastToExpire);
     }
 
     /// <summary>

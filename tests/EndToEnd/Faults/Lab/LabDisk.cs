@@ -6,7 +6,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>An ext4 disk on a loop device that a test can fill up or cut off from power.</summary>
+/// <summary>A disk on a loop device that a test can fill up or cut off from power.</summary>
 public sealed class LabDisk : IDisposable
 {
     // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH discards everything that was not flushed.
@@ -17,7 +17,8 @@ public sealed class LabDisk : IDisposable
 
     /// <param name="megabytes">The size of the disk.</param>
     /// <param name="inodes">The maximum number of files, or 0 for the default for this size.</param>
-    public LabDisk(int megabytes, int inodes = 0)
+    /// <param name="fileSystem">ext4, xfs or btrfs. Inode limits and power cuts need ext4.</param>
+    public LabDisk(int megabytes, int inodes = 0, string fileSystem = "ext4")
     {
         Directory.CreateDirectory(Mount);
         using (var image = File.Create(Image))
@@ -26,7 +27,8 @@ public sealed class LabDisk : IDisposable
         }
 
         string[] files = inodes > 0 ? ["-N", Text(inodes)] : [];
-        Shell.Run("mkfs.ext4", ["-q", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", .. files, Image]);
+        string[] options = fileSystem == "ext4" ? ["-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", .. files] : [];
+        Shell.Run($"mkfs.{fileSystem}", ["-q", .. options, Image]);
         PlugIn();
     }
 

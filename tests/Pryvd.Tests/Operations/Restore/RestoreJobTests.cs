@@ -43,20 +43,18 @@ public sealed class RestoreJobTests
         );
     }
 
-    /// <summary>The data was saved between freeze and thaw, so it is still marked as frozen after a restart.</summary>
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Writes_that_were_frozen_in_the_backup_are_thawed_at_the_end(bool isGood)
+    /// <summary>The node thaws restored data before it reports the instance as healthy.</summary>
+    [Fact]
+    public void The_job_does_not_thaw_the_data_a_second_time()
     {
         var hooks = new Dictionary<string, HookSpec>
         {
             [HookNames.Freeze] = new(["freeze"], 1_000),
             [HookNames.Thaw] = new(["thaw"], 1_000),
         };
-        Restore(ComponentCommandBuilder.Spec("db") with { Hooks = hooks }, isGood);
-        Assert.Equal(isGood ? ["fetch", "put", "hook thaw"] : ["fetch", "put", "hook thaw", "put back"], _done);
-        Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
+        Restore(ComponentCommandBuilder.Spec("db") with { Hooks = hooks }, isGood: true);
+        Assert.Equal(["fetch", "put"], _done);
+        Assert.Equal(JobState.Done, Job.State);
     }
 
     /// <summary>The instance may be serving on the unreachable node, and a rollback would lose those writes.</summary>

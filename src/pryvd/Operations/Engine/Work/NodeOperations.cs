@@ -25,6 +25,7 @@ internal static class NodeOperations
             new InstanceHook(context).Kind,
             .. backups.Kinds,
             .. new RestoreWork(context, backupRunner).Kinds,
+            .. new CloneWork(context).Kinds,
             .. new UserWork(context).Kinds,
             .. new UserBackups(context, backupRunner).Kinds,
             .. new UserEraseWork(context, backupRunner).Kinds,

@@ -45,8 +45,10 @@ internal sealed class CopyFetch(AgentContext parts)
     {
         if (source.Node == parts.Self.Node)
         {
-            var local = Find(parts, source, instance) ?? throw new WorkException($"copy {source.Id} no longer exists");
-            return CopyLocalAsync(job, local, instance, cancel);
+            var local = Find(parts, job, source, instance) ?? throw new WorkException($"copy {source.Id} no longer exists");
+            return local.Role == CopyRole.Staging
+                ? Task.Run(() => TakeSnapshot(job, local, instance), cancel)
+                : CopyLocalAsync(job, PathOf(parts, local), instance, cancel);
         }
 
         return parts.Session.Store.Read().State.Nodes.Find(source.Node) is { IsRemoved: false } node
@@ -103,36 +105,44 @@ internal sealed class CopyFetch(AgentContext parts)
         return $"from node {from.Name}";
     }
 
+    /// <summary>A snapshot that the job took for a clone on this node is not needed again, so it is moved.</summary>
+    private string TakeSnapshot(Job job, DataCopy snapshot, InstanceId instance)
+    {
+        var folder = parts.Self.Paths.Staging(instance, job.Id);
+        DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
+        CopyStore.Rename(PathOf(parts, snapshot), folder);
+        return $"from node {parts.Self.Name}";
+    }
+
     private static HomeSourceCommands Offer(StreamRequest request)
     {
         var self = request.Context.Self;
         if (
-            RestoreJob.SourceOf(request.Job) is not { } source
+            request.Job.Work is not { Action: Model.Jobs.JobWork.Fetch } work
+            || work.Node != request.Caller
+            || work.Command.Split(' ') is not [var name, var text]
+            || !InstanceId.TryParse(name, out var instance)
+            || CopySource.Parse(text) is not { } source
             || source.Node != self.Node
-            || JobRules.InstanceOf(request.Job.Subjects[0]) is not { } instance
-            || request.State.Running.Assignments.Find(instance)?.Node != request.Caller
         )
         {
-            throw Errors.Conflict(
-                $"Job {request.Job.Id} does not restore a copy from node {self.Name} to node {request.Caller}."
-            );
+            throw Errors.Conflict($"Job {request.Job.Id} does not fetch a copy from node {self.Name} to node {request.Caller}.");
         }
 
-        var folder = Find(request.Context, source, instance)
+        var copy = Find(request.Context, request.Job, source, instance)
             ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
-        return new HomeSourceCommands(folder, $"{self.Paths.Data}/rsync-home.conf");
+        return new HomeSourceCommands(PathOf(request.Context, copy), $"{self.Paths.Data}/rsync-home.conf");
     }
 
     /// <summary>
-    /// Returns the absolute path of the retained data folder, or null if the folder is missing, unusable or belongs to another
-    /// instance.
+    /// Returns the copy that a job fetches for an instance, or null if it is missing, unusable or belongs to another instance.
     /// </summary>
-    private static string? Find(AgentContext parts, CopySource source, InstanceId instance)
-    {
-        var found = CopyCatalog
+    private static DataCopy? Find(AgentContext parts, Job job, CopySource source, InstanceId instance) =>
+        CopyCatalog
             .Create(parts.Session)
             .Scan()
-            .FirstOrDefault(copy => copy.Id == source.Id && copy.Instance?.First == instance.First && CopyPolicy.IsGood(copy));
-        return found is null ? null : $"{parts.Self.Paths.Homes}/{found.DataFolder}";
-    }
+            .Where(copy => copy.Id == source.Id && copy.Instance?.First == CloneJob.OriginOf(job, instance).First)
+            .FirstOrDefault(copy => CopyPolicy.IsGood(copy) || (copy.Role == CopyRole.Staging && copy.Job == job.Id));
+
+    private static string PathOf(AgentContext parts, DataCopy copy) => $"{parts.Self.Paths.Homes}/{copy.DataFolder}";
 }

@@ -36,7 +36,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 Target = folder,
             }
         );
-        var summary = RestoreJob.SourceOf(request.Job) switch
+        var summary = CopySource.Parse(arguments[^1]) switch
         {
             { } source => await new CopyFetch(context).RunAsync(request.Job, source, assignment.Instance, cancel),
             _ when arguments[^1] == RestoreJob.PreUpdate => await new PreUpdateFetcher(context).RunAsync(
@@ -46,7 +46,13 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             ),
             _ => await backupRunner.RunAsync(request, _ => Task.FromResult(prepared), cancel),
         };
-        var error = await CheckAsync(assignment, folder, cancel)
+        var origin = CloneJob.OriginOf(request.Job, assignment.Instance);
+        if (origin != assignment.Instance)
+        {
+            await new CloneWork(context).RemoveRuntimeFilesAsync(folder, cancel);
+        }
+
+        var error = await CheckAsync(assignment, origin, folder, cancel)
             ?? (
                 request.Job.Kind != RestoreJob.Verification.Name
                 && _removedUsers.Check(assignment, HomeMarker.Read(folder)).Problem is { Length: > 0 } usersError
@@ -59,15 +65,16 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
     /// <summary>
     /// Checks that the backup belongs to this instance and that its component can use it. Returns an error or null.
     /// </summary>
-    private async Task<string?> CheckAsync(Assignment assignment, string folder, CancellationToken cancel)
+    /// <param name="origin">The instance whose data is expected.</param>
+    private async Task<string?> CheckAsync(Assignment assignment, InstanceId origin, string folder, CancellationToken cancel)
     {
         if (
             HomeMarker.Read(folder) is not { } marker
             || !InstanceId.TryParse(marker.Instance, out var owner)
-            || owner.First != assignment.Instance.First
+            || owner.First != origin.First
         )
         {
-            return $"it is not the data of {assignment.Instance.First}";
+            return $"it is not the data of {origin.First}";
         }
 
         // The backup may have been taken on another node, with other owner ids.

@@ -39,6 +39,8 @@ internal sealed class StandbyScheduler(AgentContext context)
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
 
+    private readonly StandbyHistory _history = new(context);
+
     private ClusterState State => context.Session.Store.Read().State;
 
     private AgentPaths Paths => context.Self.Paths;
@@ -284,6 +286,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
 
         var isRequested = context.Standbys.IsRoundRequested(assignment.Instance);
+        var previousTree = folder.Complete?.Tree;
         await new StandbyRound(
             context.Driver,
             folder,
@@ -298,6 +301,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             ReportWarning = message =>
                 context.Session.Context.Logger.LogInformation("{Instance}: {Said}", assignment.Instance, message),
         }.RunAsync(cancel);
+        await _history.RecordAsync(assignment.Instance, folder, hasChanged: folder.Complete?.Tree != previousTree, cancel);
         if (isRequested)
         {
             context.Standbys.CompleteRound(assignment.Instance);

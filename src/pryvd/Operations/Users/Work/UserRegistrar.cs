@@ -57,6 +57,7 @@ internal sealed class UserRegistrar(AgentContext context)
                 .. State.Running.Assignments.All.Where(assignment =>
                     assignment.Node == self.Id
                     && assignment.Spec.Hooks.ContainsKey(HookNames.Users)
+                    && assignment.Spec.Cloned is null
                     && assignment.Role != InstanceRole.Follower
                     && RouteTable.IsServing(State, assignment, self)
                 ),

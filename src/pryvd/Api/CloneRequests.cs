@@ -1,0 +1,46 @@
+using Pryv.V1;
+using Pryvd.Commands;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Rpc;
+
+namespace Pryvd.Api;
+
+/// <summary>Answers requests for clones and rehearsals.</summary>
+internal static class CloneRequests
+{
+    public static CloneRequest Parse(ClusterState state, CreateCloneRequest request)
+    {
+        var files = request.Files.Count == 0 ? [] : ComponentRequests.Specs(state, request.Files, previous: null);
+        var parsed = CloneRequest.Parse(state, request, files);
+        ComponentRequests.Name(parsed.Name);
+        return parsed;
+    }
+
+    /// <summary>Checks everything that can be known before the clone exists.</summary>
+    public static PlanCloneReply Plan(ClusterState state, CreateCloneRequest request)
+    {
+        var parsed = Parse(state, request);
+        if (CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is { } old)
+        {
+            throw Errors.Conflict($"A clone needs pryvd 0.5 on all nodes. Upgrade node {old.Name} first.");
+        }
+
+        if (Clones.FindNameConflict(state.Running, parsed.Name) is { } conflict)
+        {
+            throw Errors.Conflict($"No clone was created: {conflict}.");
+        }
+
+        var obstacle = parsed.IsolationObstacle ?? (Libc.EffectiveUser() == 0 ? null : "pryvd does not run as root");
+        var isIsolated = obstacle is null && !request.NoIsolation;
+        parsed.ToJob(isIsolated);
+        return new PlanCloneReply
+        {
+            Name = parsed.Name,
+            IsolationObstacle = obstacle ?? "",
+            Notes = { Clones.Notes(parsed.Next ?? parsed.Current, isIsolated) },
+        };
+    }
+}

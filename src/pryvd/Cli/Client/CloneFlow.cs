@@ -1,0 +1,80 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Pryv.V1;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Starts clones and rehearsals, after telling the user what a clone can reach.</summary>
+internal sealed class CloneFlow(Call call, bool yes)
+{
+    private const string Danger = "can send mail, and can reach production with the original's passwords";
+
+    public static Option<bool> NoIsolation() =>
+        new("--no-isolation") { Description = "Let the clone open connections and write outside its folders, as the original does" };
+
+    /// <summary>Checks the request. If the clone cannot be isolated, asks whether it may run without isolation.</summary>
+    /// <returns>The name of the clone.</returns>
+    /// <exception cref="CliException">The user did not agree.</exception>
+    public async Task<string> PlanAsync(CreateCloneRequest request)
+    {
+        var plan = await call.Read(options => call.Daemon.Data.PlanCloneAsync(request, options));
+        plan.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
+        if (request.NoIsolation)
+        {
+            Report.Note(call.Terminal, $"{plan.Name} is not isolated: it {Danger}.");
+        }
+        else if (plan.IsolationObstacle.Length > 0)
+        {
+            var warning = $"A clone of {request.Component} cannot be isolated: {plan.IsolationObstacle}. It {Danger}.";
+            if (yes || !call.Terminal.CanPrompt)
+            {
+                throw new CliException(ExitCode.Conflict, warning, "add --no-isolation to run it anyway");
+            }
+
+            await Question.Confirm(call, yes: false, warning);
+            request.NoIsolation = true;
+        }
+
+        return plan.Name;
+    }
+
+    public async Task<int> StartAsync(CreateCloneRequest request, bool detach, string description)
+    {
+        var reply = await call.Write(request, options => call.Daemon.Data.CreateCloneAsync(request, options));
+        return await JobStart.FollowAsync(call, reply, detach, description);
+    }
+
+    /// <summary>Rehearses the update of each component that the files change, one after the other, until one fails.</summary>
+    /// <param name="template">The options that apply to every rehearsal.</param>
+    public async Task RehearseAsync(ComponentFiles files, CreateCloneRequest template, bool detach)
+    {
+        var planRequest = new PlanComponentsRequest { Files = { files.Files } };
+        var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(planRequest, options));
+        var requests = new List<CreateCloneRequest>();
+        foreach (var component in plan.Components)
+        {
+            if (component.Change != "changed")
+            {
+                Report.Note(call.Terminal, $"{component.Name} is {component.Change}, so it has no update to rehearse.");
+                continue;
+            }
+
+            requests.Add(new CreateCloneRequest(template) { Component = component.Name, Files = { files.Files } });
+            await PlanAsync(requests[^1]);
+        }
+
+        if (requests.Count == 0)
+        {
+            call.Output.Print(new JsonObject { ["job"] = null }, "Nothing was rehearsed.");
+            return;
+        }
+
+        // A changed secret of a compose project gets a new key, which the running version does not use.
+        await new ArtifactUpload(call).Upload(files.Uploads);
+        await files.Secrets.UploadAsync(call);
+        foreach (var request in requests)
+        {
+            await StartAsync(request, detach, $"rehearses the update of {request.Component}");
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Cli.Parsing;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>The data that was chosen for an instance: either a copy on a node or a backup.</summary>
+internal sealed record ChosenCopy(string Instance, long TimeMs, CopyInfo? OnNode, StoredBackup? Backup);
+
+/// <summary>Finds the newest data of each instance up to a time, among the copies on the nodes and the backups.</summary>
+internal sealed class PointInTime(Call call)
+{
+    /// <summary>The roles of copies that never change. A standby could be refreshed between the choice and the restore.</summary>
+    private static readonly string[] FixedRoles =
+    [
+        .. new[] { CopyRole.History, CopyRole.PreUpdate, CopyRole.Retired }.Select(CopyCodes.Format),
+    ];
+
+    private readonly CopyListing _listing = new(call);
+
+    /// <param name="target">A component or one instance.</param>
+    /// <param name="at">The time as the user wrote it.</param>
+    /// <returns>One copy for each instance, in the order of their numbers.</returns>
+    /// <exception cref="CliException">An instance has no data from that time.</exception>
+    public async Task<IReadOnlyList<ChosenCopy>> ChooseAsync(string target, string at)
+    {
+        var timeMs = PastTime.Parse(at, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone).ToUnixTimeMilliseconds();
+        var component = await ComponentChange.Get(call, target.Split('/')[0]);
+        var instances = component
+            .Instances.Select(instance => Model.Components.InstanceId.TryParse(instance.Id, out var id) ? id.First : default)
+            .Distinct()
+            .Order()
+            .Select(instance => $"{instance}")
+            .Where(instance => target == component.Name || target == instance)
+            .ToList();
+        if (instances.Count == 0)
+        {
+            throw new CliException(ExitCode.NotFound, $"There is no such instance of {component.Name}.");
+        }
+
+        var reply = await _listing.OnNodesAsync(component.Name, measure: false);
+        _listing.NoteUnlisted(reply);
+        var candidates = Candidates(reply.Copies, await BackupsAsync(reply));
+        return
+        [
+            .. instances.Select(instance =>
+                Choose(candidates, instance, timeMs, reply.ReplacedMs.GetValueOrDefault(instance))
+                ?? throw NotFound(reply, candidates, instance, timeMs)
+            ),
+        ];
+    }
+
+    public string Describe(ChosenCopy copy) => copy.OnNode is { } onNode ? _listing.Describe(onNode) : _listing.Describe(copy.Backup!);
+
+    public static IReadOnlyList<ChosenCopy> Candidates(IEnumerable<CopyInfo> copies, IEnumerable<StoredBackup> backups) =>
+        [
+            .. copies
+                .Where(copy => copy is { Complete: true, HasMarker: true, TimeMs: > 0 } && FixedRoles.Contains(copy.Role))
+                .Select(copy => new ChosenCopy(copy.Instance, copy.TimeMs, copy, null)),
+            .. backups
+                .Where(backup => !backup.IsIncomplete)
+                .Select(backup => new ChosenCopy(backup.Subject, backup.Time.ToUnixTimeMilliseconds(), null, backup)),
+        ];
+
+    /// <summary>
+    /// Data that an operator had already replaced at that time is not chosen, because it was not the data then.
+    /// </summary>
+    /// <param name="replacedMs">When the instance's data was last replaced, or 0.</param>
+    public static ChosenCopy? Choose(IEnumerable<ChosenCopy> candidates, string instance, long timeMs, long replacedMs) =>
+        candidates
+            .Where(copy => copy.Instance == instance && copy.TimeMs <= timeMs)
+            .Where(copy => replacedMs > timeMs || copy.TimeMs >= replacedMs)
+            .MaxBy(copy => copy.TimeMs);
+
+    /// <summary>An unreachable repository must not prevent a restore from the nodes.</summary>
+    private async Task<IReadOnlyList<StoredBackup>> BackupsAsync(ListCopiesReply reply)
+    {
+        try
+        {
+            return await _listing.BackupsAsync(reply);
+        }
+        catch (Exception failure)
+            when (failure is ResticException or CliException or RpcException { StatusCode: not StatusCode.Cancelled })
+        {
+            var reason = failure is RpcException rpc ? rpc.Status.Detail : failure.Message;
+            Report.Note(call.Terminal, $"backups are not considered: {reason}");
+            return [];
+        }
+    }
+
+    private CliException NotFound(ListCopiesReply reply, IEnumerable<ChosenCopy> candidates, string instance, long timeMs)
+    {
+        var oldest = candidates.Where(copy => copy.Instance == instance).MinBy(copy => copy.TimeMs);
+        var reason = oldest switch
+        {
+            null => "It has no history and no backup.",
+            _ when oldest.TimeMs > timeMs => $"The oldest is from {call.Output.Time(oldest.TimeMs)}.",
+            _ => $"Its data was replaced at {call.Output.Time(reply.ReplacedMs[instance])}, after the last copy.",
+        };
+        return new CliException(
+            ExitCode.NotFound,
+            $"There is no copy of {instance} from {call.Output.Time(timeMs)} or before. {reason}",
+            $"'pryvd data list {instance}' shows all copies and the standby; 'pryvd data restore COPY' restores any of them"
+        );
+    }
+}

@@ -1,0 +1,58 @@
+using System.CommandLine;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Parsing;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class ComponentClone
+{
+    public static Verb Create(GlobalOptions globals)
+    {
+        var original = ComponentArguments.Name();
+        var name = new Argument<string>("NAME") { Description = "Name of the clone" };
+        var at = PastTime.Option("Use the newest history or backup up to this time, such as '1 hour ago' [default: the current data]");
+        var (noIsolation, detach, yes) = (CloneFlow.NoIsolation(), JobStart.Detach(), Flags.Yes());
+        var verb = new Verb(
+            "clone",
+            "Start a copy of a component with its data. It has no routes, schedule or backups, and cannot open connections",
+            "pryvd component clone shop shop-test",
+            "pryvd component clone shop shop-before --at '2 hours ago'"
+        )
+        {
+            original,
+            name,
+            at,
+            noIsolation,
+            detach,
+            yes,
+        };
+        return verb.WithAction(globals, async call =>
+        {
+            var request = new CreateCloneRequest
+            {
+                Component = call.Value(original),
+                Name = call.Value(name),
+                NoIsolation = call.Value(noIsolation),
+            };
+            var flow = new CloneFlow(call, call.Value(yes));
+            await flow.PlanAsync(request);
+            if (call.Value(at) is { } time)
+            {
+                await AddSourcesAsync(call, request, time);
+            }
+
+            return await flow.StartAsync(request, call.Value(detach), $"clones {request.Component} as {request.Name}");
+        });
+    }
+
+    private static async Task AddSourcesAsync(Call call, CreateCloneRequest request, string time)
+    {
+        var search = new PointInTime(call);
+        foreach (var copy in await search.ChooseAsync(request.Component, time))
+        {
+            Report.Note(call.Terminal, $"using {search.Describe(copy)}.");
+            request.Sources.Add(new CloneSource { Id = copy.OnNode?.Id ?? copy.Backup!.Id, NodeId = copy.OnNode?.NodeId ?? "" });
+        }
+    }
+}

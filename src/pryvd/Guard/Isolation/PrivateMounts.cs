@@ -1,0 +1,127 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Pryv.Internal.V1;
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Guard.Isolation;
+
+/// <summary>
+/// Builds the file system that the plain processes of an isolated clone see. The machine's files are read-only. The folders in
+/// which programs keep sockets and temporary files are empty and private, and the data of other components is hidden.
+/// </summary>
+internal static class PrivateMounts
+{
+    private const string RuntimeFolder = "/run";
+    private const int PathOnly = 0x200000;
+
+    private const nuint Bind = 0x1000;
+    private const nuint Recursive = 0x4000;
+    private const nuint Slave = 0x80000;
+
+    /// <summary>The number of mount_setattr, which is the same on all architectures. It exists since Linux 5.12.</summary>
+    private const nint SetMountAttributes = 442;
+    private const nint CurrentFolder = -100;
+    private const nint WholeTree = 0x8000;
+    private const ulong ReadOnlyAttribute = 1;
+
+    private const UnixFileMode Traversable = (UnixFileMode)0b111_101_101;
+    private const UnixFileMode WritableByAll = (UnixFileMode)0b1_111_111_111;
+
+    private static readonly string[] TemporaryFolders = ["/tmp", "/var/tmp", "/dev/shm", RuntimeFolder];
+
+    /// <summary>Changes the mounts of the calling thread, which must have called <see cref="Namespaces.Create"/>.</summary>
+    /// <exception cref="GuardException">The kernel refused.</exception>
+    public static void Apply(GuardIsolation isolation)
+    {
+        if (new FileInfo("/proc/thread-self/ns/mnt").LinkTarget == new FileInfo("/proc/self/ns/mnt").LinkTarget)
+        {
+            throw new InvalidOperationException("The thread has no mount namespace of its own.");
+        }
+
+        Namespaces.Require(Mount(null, "/", null, Slave | Recursive, null), "detach its mounts from the machine");
+
+        // Open the folders before they are covered. The runtime loads code from the folder of the program on demand.
+        var visible = Open([isolation.DataFolder, AppContext.BaseDirectory]);
+        var writable = Open(isolation.Writable);
+        var runtimeFolders = Directory.Exists(RuntimeFolder) ? Directory.GetDirectories(RuntimeFolder) : [];
+        try
+        {
+            SetReadOnly("/", isReadOnly: true, WholeTree);
+            SetReadOnly("/proc", isReadOnly: false, 0);
+            Cover(TemporaryFolders, "mode=1777");
+            Array.ForEach(runtimeFolders, folder => CreateFolder(folder, WritableByAll));
+            visible.ForEach(Reveal);
+            Cover(isolation.Hidden, "mode=0755");
+            foreach (var folder in writable)
+            {
+                Reveal(folder);
+                SetReadOnly(folder.Path, isReadOnly: false, 0);
+            }
+        }
+        finally
+        {
+            visible.Concat(writable).ToList().ForEach(folder => _ = Sys.Close(folder.File));
+        }
+    }
+
+    /// <summary>Opens those of the folders that exist.</summary>
+    private static List<(string Path, int File)> Open(IEnumerable<string> folders) =>
+        [
+            .. folders
+                .Select(folder => (Path: Path.TrimEndingDirectorySeparator(folder), File: Sys.Open(folder, PathOnly | Sys.CloseOnExec, 0)))
+                .Where(folder => folder.File >= 0),
+        ];
+
+    private static void Cover(IEnumerable<string> folders, string options)
+    {
+        foreach (var folder in folders.Where(Directory.Exists))
+        {
+            Namespaces.Require(Mount("tmpfs", folder, "tmpfs", 0, options), $"hide {folder}");
+        }
+    }
+
+    private static void Reveal((string Path, int File) folder)
+    {
+        CreateFolder(folder.Path, Traversable);
+        var source = string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{folder.File}");
+        Namespaces.Require(Mount(source, folder.Path, null, Bind | Recursive, null), $"mount {folder.Path}");
+    }
+
+    private static void CreateFolder(string folder, UnixFileMode mode)
+    {
+        if (!Directory.Exists(folder))
+        {
+            CreateFolder(Path.GetDirectoryName(folder)!, Traversable);
+            Directory.CreateDirectory(folder);
+            File.SetUnixFileMode(folder, mode);
+        }
+    }
+
+    private static void SetReadOnly(string path, bool isReadOnly, nint flags)
+    {
+        ulong[] attributes = isReadOnly ? [ReadOnlyAttribute, 0, 0, 0] : [0, ReadOnlyAttribute, 0, 0];
+        Namespaces.Require(
+            SystemCall(SetMountAttributes, CurrentFolder, path, flags, attributes, attributes.Length * sizeof(ulong)),
+            $"change the write protection of {path}, which needs Linux 5.12"
+        );
+    }
+
+    [DllImport("libc", EntryPoint = "mount", SetLastError = true)]
+    private static extern int Mount(
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string? source,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string target,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string? type,
+        nuint flags,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string? options
+    );
+
+    [DllImport("libc", EntryPoint = "syscall", SetLastError = true)]
+    private static extern nint SystemCall(
+        nint number,
+        nint folder,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
+        nint flags,
+        ulong[] attributes,
+        nint size
+    );
+}

@@ -1,0 +1,68 @@
+using System.Runtime.ExceptionServices;
+using Pryv.Internal.V1;
+
+namespace Pryvd.Guard.Isolation;
+
+/// <summary>
+/// Starts the plain processes of an isolated clone. All programs, checks and hooks of one instance share one set of namespaces,
+/// which exists for as long as any of them runs. The guard therefore keeps no record of it.
+/// </summary>
+internal static class Sandbox
+{
+    /// <summary>
+    /// Calls a function that starts a process, in the namespaces of the instance. The caller is blocked meanwhile.
+    /// </summary>
+    /// <param name="isolation">Null for a program that is not isolated.</param>
+    /// <param name="alive">All runs that have not ended.</param>
+    /// <returns>The result of the function.</returns>
+    /// <exception cref="GuardException">The namespaces could not be entered, or the process could not be started.</exception>
+    public static int Spawn(GuardIsolation? isolation, IEnumerable<Run> alive, Func<int> spawn)
+    {
+        if (isolation is null)
+        {
+            return spawn();
+        }
+
+        var siblings = alive
+            .Where(run => run is { Process: not null, IsContainer: false, Record.Forwarding: not null })
+            .Where(run => $"{run.Key.Instance.Parent}" == isolation.Instance)
+            .Select(run => run.Record.Run.Pid)
+            .ToList();
+        var pid = 0;
+        ExceptionDispatchInfo? failure = null;
+        var thread = new Thread(() =>
+        {
+            try
+            {
+                Enter(isolation, siblings);
+                pid = spawn();
+            }
+            catch (Exception thrown)
+            {
+                failure = ExceptionDispatchInfo.Capture(thrown);
+            }
+        });
+        thread.Start();
+        thread.Join();
+        failure?.Throw();
+        return pid;
+    }
+
+    private static void Enter(GuardIsolation isolation, List<int> siblings)
+    {
+        if (siblings.Exists(Namespaces.TryJoin))
+        {
+            return;
+        }
+
+        Namespaces.Create();
+        try
+        {
+            PrivateMounts.Apply(isolation);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new GuardException($"The clone cannot be isolated: {failure.Message}");
+        }
+    }
+}

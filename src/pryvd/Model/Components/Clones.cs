@@ -1,0 +1,183 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>Derives the spec of a clone from its original, and relates the instances of the two.</summary>
+public static class Clones
+{
+    private const string ReadOnly = "ro";
+    private const string HostNamespace = "host";
+
+    /// <summary>Container settings that need a network, or that would mount the original's files from a server.</summary>
+    private static readonly string[] NetworkSettings = ["dns", "dns_search", "dns_opt", ContainerSettings.Shares];
+
+    /// <summary>
+    /// Returns the spec of a clone: the same programs, without routes, schedule, standby, replicas and backups.
+    /// </summary>
+    public static ComponentSpec SpecOf(ComponentSpec original, string name, bool isIsolated)
+    {
+        var fixedPorts = original
+            .Ports.Where(port => isIsolated && port is { Fixed: not null, Inside: null })
+            .ToDictionary(port => port.Name, port => port.Fixed!.Value);
+        return ProgramOf(original, isIsolated) with
+        {
+            Name = name,
+            Cloned = new CloneSpec(original.Name)
+            {
+                IsIsolated = isIsolated,
+                IsPrimary = original.IsReplicated,
+                Ports = new SortedDictionary<string, int>(fixedPorts, StringComparer.Ordinal),
+            },
+            Parts = [.. original.Parts.Select(part => ProgramOf(part, isIsolated))],
+            Ports = [.. original.Ports.Select(port => PortOf(port, isIsolated))],
+            Routes = [],
+            Networks = [],
+            Traffic = "",
+            Schedule = null,
+            Replicas = 1,
+            Backup = false,
+            StandbyMs = original.KeepsData ? 0 : null,
+            Home = original.Home == HomePolicy.Standby ? HomePolicy.Wait : original.Home,
+            Priority = 0,
+            Update = original.Update is { } policy ? policy with { Canary = 0, Rollback = true, RollsBackData = false } : null,
+        };
+    }
+
+    /// <summary>Returns why a clone of this spec cannot be isolated, or null if it can.</summary>
+    public static string? FindIsolationObstacle(ComponentSpec spec)
+    {
+        if (spec.Driver == Driver.Systemd)
+        {
+            return "it runs as a systemd unit";
+        }
+
+        if (spec.Parts.Any(part => part.Image is null) && spec.Parts.Any(part => part.Image is not null))
+        {
+            return "its parts are both containers and plain processes, which reach each other through the network of the node";
+        }
+
+        if (spec.Parts.FirstOrDefault(part => part.Network == PartNetwork.Node) is { } onNode)
+        {
+            return $"its part {onNode.Name} uses the network of the node";
+        }
+
+        return spec.ProcessSpecs.Any(HasHostAccess) ? "a container is privileged, or shares processes or memory with the node" : null;
+    }
+
+    /// <summary>Returns the differences between a clone and its original that could surprise an operator.</summary>
+    public static IEnumerable<string> Notes(ComponentSpec original, bool isIsolated)
+    {
+        if (original.Schedule is not null)
+        {
+            yield return "The clone has no schedule: it runs once, at once.";
+        }
+
+        if (original.IsReplicated)
+        {
+            yield return "The clone is a primary without followers. Writes that wait for a follower do not complete.";
+        }
+
+        var hasMounts = original.ProcessSpecs.Any(program =>
+            program.Container.ContainsKey(ContainerSettings.Machine) || program.Container.ContainsKey(ContainerSettings.Shares)
+        );
+        if (isIsolated && hasMounts)
+        {
+            yield return "Folders of the machine are read-only in the clone. Its sockets and network shares are not mounted.";
+        }
+    }
+
+    /// <summary>Returns why a new clone cannot have this name, or null if it can.</summary>
+    public static string? FindNameConflict(ComponentTables running, string name)
+    {
+        if (running.Components.ContainsKey(name))
+        {
+            return $"component {name} exists already; 'pryvd component delete {name} --purge' deletes it with its data";
+        }
+
+        return running.Deleted.GetValueOrDefault(name) is { DataRetention: not DataRetention.Purged }
+            ? $"the deleted component {name} still has data; 'pryvd component delete {name} --purge' deletes that data"
+            : null;
+    }
+
+    /// <summary>Returns why an operator may not replace a spec with another one, as far as clones are concerned.</summary>
+    /// <param name="current">Null for a new component.</param>
+    public static string? FindForbiddenChange(ComponentSpec? current, ComponentSpec next)
+    {
+        if (current?.Cloned is null)
+        {
+            return next.Cloned is null ? null : $"{next.Name} is not a clone; 'pryvd component clone' creates one with its data";
+        }
+
+        if (next.Cloned?.Of != current.Cloned.Of)
+        {
+            return $"{next.Name} is a clone of {current.Cloned.Of}, and its file must say so; "
+                + $"start from the output of 'pryvd component export {next.Name}'";
+        }
+
+        return next.KeepsData && next.Count > current.Count
+            ? $"{next.Name} is a clone, and has no data for more than {current.Count} instances"
+            : null;
+    }
+
+    /// <summary>Returns the component from which a clone was copied. Any other name is returned unchanged.</summary>
+    public static string OriginalOf(ClusterState state, string component) =>
+        state.Running.Components.GetValueOrDefault(component)?.Spec.Cloned?.Of ?? component;
+
+    /// <summary>
+    /// Returns the instance from which a clone's instance was copied. Any other instance is returned unchanged.
+    /// </summary>
+    public static InstanceId OriginOf(ClusterState state, InstanceId instance) =>
+        instance with
+        {
+            Component = OriginalOf(state, instance.Component),
+        };
+
+    /// <summary>
+    /// Returns the instances that were cloned from an instance, including those of deleted clones that keep data.
+    /// </summary>
+    public static IEnumerable<InstanceId> InstancesFrom(ClusterState state, InstanceId origin) =>
+        state
+            .Running.Versions.All.Where(version => version.Spec.Cloned?.Of == origin.Component)
+            .Select(version => new InstanceId(version.Component, origin.Ordinal))
+            .Distinct();
+
+    private static bool HasHostAccess(ComponentSpec program) =>
+        program.Container.ContainsKey("privileged")
+        || program.Container.ContainsKey("pid")
+        || program.Container.GetValueOrDefault("ipc") is [HostNamespace];
+
+    /// <summary>Without isolation a program that listens on the node needs its fixed port, and therefore another node.</summary>
+    private static PortSpec PortOf(PortSpec port, bool isIsolated)
+    {
+        var closed = port with { Exposure = PortExposure.Default, Address = "" };
+        if (isIsolated)
+        {
+            return closed with { Fixed = null, IsLocal = false };
+        }
+
+        return port.Inside is null ? closed : closed with { Fixed = null, IsLocal = true };
+    }
+
+    /// <summary>Removes labels, from which proxies derive routes, and fixed addresses, which the original occupies.</summary>
+    private static ComponentSpec ProgramOf(ComponentSpec program, bool isIsolated)
+    {
+        var settings = new SortedDictionary<string, IReadOnlyList<string>>(program.Container.ToDictionary(), StringComparer.Ordinal);
+        settings.Remove(ContainerSettings.Labels);
+        if (isIsolated)
+        {
+            Array.ForEach(NetworkSettings, name => settings.Remove(name));
+            settings.Remove(ContainerSettings.Machine, out var mounts);
+            var readOnly = (mounts ?? []).Select(mount => mount.Split(':')).Where(mount => !MayBeSocket(mount[0])).ToList();
+            if (readOnly.Count > 0)
+            {
+                settings[ContainerSettings.Machine] = [.. readOnly.Select(mount => $"{mount[0]}:{mount[1]}:{ReadOnly}")];
+            }
+        }
+
+        return program with { Container = settings, Address = "", UpdateOrder = UpdateOrder.StopFirst };
+    }
+
+    /// <summary>A read-only mount does not prevent connections to a socket.</summary>
+    private static bool MayBeSocket(string path) =>
+        path.EndsWith(".sock", StringComparison.Ordinal)
+        || $"{path}/".StartsWith("/run/", StringComparison.Ordinal)
+        || $"{path}/".StartsWith("/var/run/", StringComparison.Ordinal);
+}

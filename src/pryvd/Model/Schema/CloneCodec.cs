@@ -1,0 +1,33 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Model.Schema;
+
+/// <summary>The fields of the key <c>clone</c>.</summary>
+internal static class CloneCodec
+{
+    private static readonly FieldCodec<int> Port = Codecs.Number(1, SpecLimits.MaxPort);
+
+    public static readonly RecordCodec<CloneSpec> Clone = new RecordCodec<CloneSpec>(new CloneSpec(""))
+        .Add("of", Codecs.Word, s => s.Of, (s, name) => s with { Of = name }, "the original component", Field<CloneSpec>.Required)
+        .Add(
+            "isolated",
+            Codecs.Flag,
+            s => s.IsIsolated,
+            (s, isIsolated) => s with { IsIsolated = isIsolated },
+            "whether it is kept from opening connections and from writing outside its own folders"
+        )
+        .Add(
+            "primary",
+            Codecs.Flag,
+            s => s.IsPrimary,
+            (s, isPrimary) => s with { IsPrimary = isPrimary },
+            "whether it gets the variables of a primary, because the original has replicas"
+        )
+        .Add(
+            "ports",
+            new MapCodec<int>(Port, new MapSchema(Port.Schema, "a map of port names to numbers")),
+            s => s.Ports,
+            (s, ports) => s with { Ports = ports },
+            "the numbers on which an isolated clone listens in its own network"
+        );
+}

@@ -1,0 +1,248 @@
+using System.Collections.Immutable;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Fills the instances of a new clone with data, one after the other, and waits until they are healthy. The planner places the
+/// instances stopped and starts each when its data has arrived. If the data cannot be copied, the clone is deleted.
+/// </summary>
+public static class CloneJob
+{
+    /// <summary>The source that stands for the current data of the original instance.</summary>
+    public const string Live = "live";
+
+    private const string SnapshotStep = "snapshot";
+
+    /// <summary>The name of the clone.</summary>
+    internal static readonly JobField<string> CloneName = JobField.Text("clone");
+
+    /// <summary>For each instance: <see cref="Live"/>, a <see cref="CopySource"/> or the id of a backup.</summary>
+    private static readonly JobField<IReadOnlyList<string>> Sources = JobField.List("sources");
+
+    /// <summary>The number of instances that have their data.</summary>
+    private static readonly JobField<long> Filled = JobField.Integer("filled");
+
+    /// <summary>The copy or backup from which the current instance is filled.</summary>
+    private static readonly JobField<string> Source = JobField.Text("copy");
+
+    /// <summary>A notice for the operator about the copied data.</summary>
+    private static readonly JobField<string> Notice = JobField.Text("notice");
+
+    private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DeletionTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a node may retry a start that failed before the failure counts.</summary>
+    private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>The steps that create the clone. A rehearsal begins with them, too.</summary>
+    internal static readonly IReadOnlyList<JobStep> CopySteps =
+    [
+        new("place", Place, Delete),
+        new(SnapshotStep, Snapshot, WorkStep.Stop),
+        new("fetch", Fetch, WorkStep.Stop),
+        new("put", Put, WorkStep.Stop),
+    ];
+
+    public static readonly JobKind Kind = new("clone", [.. CopySteps, new("start", Start)]);
+
+    /// <summary>Returns the change that creates the clone together with its job.</summary>
+    /// <param name="sources">One source for each instance, or none if the component keeps no data.</param>
+    public static JobChange Create(ComponentSpec clone, IReadOnlyList<string> sources)
+    {
+        var job = new Job
+        {
+            Kind = Kind.Name,
+            Subjects = [.. clone.Instances().Select(JobRules.SubjectOf)],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = CopySteps[0].Name,
+        };
+        var filled = job.With(Job.CloneOf, clone.Cloned!.Of).With(CloneName, clone.Name).With(Sources, sources);
+        return new JobChange(filled, []) { CloneChange = new CloneChange(clone.Name, clone) { IsNew = true } };
+    }
+
+    /// <summary>Returns the instance whose data a job fetches for an instance: the original if the job fills a clone.</summary>
+    public static InstanceId OriginOf(Job job, InstanceId instance) =>
+        job.Get(Job.CloneOf) is { Length: > 0 } original ? new InstanceId(original, instance.Ordinal) : instance;
+
+    /// <summary>Runs a step with the clone, or takes the job back if an operator has deleted the clone.</summary>
+    internal static StepResult WithClone(Job job, StepInput input, Func<Component, StepResult> step) =>
+        FindClone(job, input) is { Deleting: false } clone ? step(clone) : StepResult.RollBack($"{job.Get(CloneName)} was deleted");
+
+    /// <summary>Returns the first instance of the clone that is not yet healthy with the current version, or null.</summary>
+    internal static Assignment? FindUnready(StepInput input, Component clone) =>
+        input.State.Running.Assignments.ForComponent(clone.Name).FirstOrDefault(assignment => !IsReady(input, clone, assignment));
+
+    /// <summary>Returns why the clone will not become healthy, or null while it still may.</summary>
+    internal static string? FindStartFailure(StepInput input, Component clone)
+    {
+        var isLate = input.Waited.TotalMilliseconds > clone.Spec.EffectiveUpdatePolicy.DeadlineMs;
+        foreach (var assignment in input.State.Running.Assignments.ForComponent(clone.Name))
+        {
+            if (JobPreemption.IsNodeDown(input.State, assignment.Node))
+            {
+                return $"the node of {assignment.Instance} is down";
+            }
+
+            var status = input.State.Running.StatusOf(assignment);
+            var state = status?.State ?? InstanceState.Pending;
+            var hasFailed =
+                state is InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.DataLost
+                || (state == InstanceState.Failed && input.Waited > RetryTime);
+            if (hasFailed || (isLate && !IsReady(input, clone, assignment)))
+            {
+                return $"{assignment.Instance} is {state.Word()}{(status is { Detail.Length: > 0 } ? $": {status.Detail}" : "")}";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Deletes the clone with its data. The nodes finish that by themselves if they are slow or down.</summary>
+    internal static StepResult Delete(Job job, StepInput input)
+    {
+        if (FindClone(job, input) is not { } clone)
+        {
+            return StepResult.Done();
+        }
+
+        var waiting = StepResult.Wait($"deleting {clone.Name}");
+        if (clone is not { Deleting: true, DataRetention: DataRetention.Purged })
+        {
+            return waiting with { Job = job, CloneChange = new CloneChange(clone.Name, Spec: null) };
+        }
+
+        return input.Waited > DeletionTimeout ? StepResult.Done() : waiting;
+    }
+
+    private static Component? FindClone(Job job, StepInput input) =>
+        input.State.Running.Components.GetValueOrDefault(job.Get(CloneName)) is { Spec.Cloned: not null } clone ? clone : null;
+
+    private static bool IsReady(StepInput input, Component clone, Assignment assignment)
+    {
+        var running = input.State.Running;
+        return assignment.SpecVersion == clone.Version
+            && input.HasReported(assignment)
+            && (running.IsHealthyAndCurrent(assignment) || RunOnce.IsDone(assignment, running.StatusOf(assignment)));
+    }
+
+    private static StepResult Place(Job job, StepInput input) => WithClone(job, input, clone =>
+    {
+        var unplaced = clone.Spec.Instances().Where(instance => input.State.Running.Assignments.Find(instance) is null).ToList();
+        if (unplaced.Count == 0)
+        {
+            return StepResult.Done();
+        }
+
+        return input.Waited > PlacementTimeout
+            ? StepResult.RollBack(
+                $"no node can take {unplaced[0]}. It has the resources, constraints and 'stays_in' of {job.Get(Job.CloneOf)}, "
+                    + "and without isolation also its fixed ports"
+            )
+            : StepResult.Wait($"choosing nodes for {clone.Name}");
+    });
+
+    private static StepResult Snapshot(Job job, StepInput input)
+    {
+        var (sources, index) = (job.Get(Sources), (int)job.Get(Filled));
+        if (index >= sources.Count)
+        {
+            return StepResult.Done() with { NextStep = "start" };
+        }
+
+        if (sources[index] != Live)
+        {
+            return StepResult.Done() with { Job = job.With(Source, sources[index]) };
+        }
+
+        var origin = new InstanceId(job.Get(Job.CloneOf), index);
+        if (BackupJob.SourceAssignment(input.State, origin) is not { } original)
+        {
+            return StepResult.RollBack($"{origin} no longer exists");
+        }
+
+        var work = new JobWork
+        {
+            Node = original.Node,
+            Action = JobWork.Snapshot,
+            Command = $"{original.Instance}",
+        };
+        return Await(job, input, work, $"taking a snapshot of {origin}", (next, id) =>
+            StepResult.Done() with
+            {
+                Job = next.With(Source, $"{new CopySource(job.Work!.Node, id)}"),
+            }
+        );
+    }
+
+    private static StepResult Fetch(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
+    {
+        var work = new JobWork
+        {
+            Node = assignment.Node,
+            Action = JobWork.Fetch,
+            Command = $"{assignment.Instance} {job.Get(Source)}",
+        };
+        return Await(job, input, work, $"copying the data to {assignment.Instance}", (next, _) => StepResult.Done() with { Job = next });
+    });
+
+    private static StepResult Put(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
+    {
+        if (job.Work is { } assigned && assigned.Node != assignment.Node)
+        {
+            return StepResult.RollBack($"{assignment.Instance} was placed on another node meanwhile");
+        }
+
+        var work = RestoreJob.WorkOf(assignment, RestoreJob.Restored);
+        return Await(job, input, work, $"installing the data of {assignment.Instance}", (next, notice) =>
+            StepResult.Done() with
+            {
+                Job = next.With(Filled, job.Get(Filled) + 1).With(Notice, notice.Length > 0 ? notice : job.Get(Notice)),
+                Instances = input.Replaced(assignment, $"job {job.Id} copied the data of {job.Get(Job.CloneOf)}"),
+                NextStep = SnapshotStep,
+            }
+        );
+    });
+
+    /// <summary>A clone that does not become healthy is kept, because its data and its output are still useful.</summary>
+    private static StepResult Start(Job job, StepInput input) => WithClone(job, input, clone =>
+    {
+        if (FindUnready(input, clone) is null)
+        {
+            var notice = job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "";
+            return StepResult.Done($"{clone.Name} runs as a clone of {job.Get(Job.CloneOf)}{notice}");
+        }
+
+        return FindStartFailure(input, clone) is { } failure
+            ? new StepResult(StepOutcome.Fail, $"{clone.Name} exists, but {failure}; 'pryvd logs {clone.Name}' shows its output")
+            : StepResult.Wait($"waiting until {clone.Name} is healthy");
+    });
+
+    private static StepResult WithCurrentInstance(Job job, StepInput input, Func<Assignment, StepResult> step) =>
+        WithClone(job, input, clone =>
+        {
+            var instance = new InstanceId(clone.Name, (int)job.Get(Filled));
+            return input.State.Running.Assignments.Find(instance) is { } assignment
+                ? step(assignment)
+                : StepResult.RollBack($"{instance} no longer exists");
+        });
+
+    /// <summary>Assigns work to a node and waits for it. Any failure takes the job back.</summary>
+    /// <param name="onDone">Receives the job without the work, and the node's result.</param>
+    private static StepResult Await(Job job, StepInput input, JobWork task, string activity, Func<Job, string, StepResult> onDone)
+    {
+        if (job.Work is not { } work)
+        {
+            return StepResult.Wait(activity) with { Job = job with { Work = task } };
+        }
+
+        return input.ResultOf(work) switch
+        {
+            { State: WorkState.Done } result => onDone(job with { Work = null }, result.Detail),
+            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"{activity} failed: {failed.Detail}"),
+            _ when JobPreemption.IsNodeDown(input.State, work.Node) => StepResult.RollBack($"{activity} failed: its node is down"),
+            _ => StepResult.Wait(job.Message),
+        };
+    }
+}

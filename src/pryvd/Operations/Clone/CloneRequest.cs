@@ -1,0 +1,110 @@
+using Pryv.V1;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations;
+
+/// <summary>Validates a request for a clone or a rehearsal, and converts it into a job.</summary>
+/// <param name="Current">The spec with which the data of the original is in use.</param>
+/// <param name="Next">For a rehearsal, the new spec of the original.</param>
+internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Current, ComponentSpec? Next)
+{
+    /// <summary>Leaves room in the job's record for its other values.</summary>
+    private const int MaxSpecCharacters = Limits.JobCharacters - (16 << 10);
+
+    private const int MaxIdLength = 64;
+
+    public string Name => Next is null ? Request.Name : RehearsalJob.CloneNameOf(Current.Name);
+
+    /// <summary>Why the clone cannot be isolated, or null if it can.</summary>
+    public string? IsolationObstacle => Clones.FindIsolationObstacle(Current) ?? Clones.FindIsolationObstacle(Next ?? Current);
+
+    /// <param name="files">The specs in the request's files.</param>
+    /// <exception cref="Grpc.Core.RpcException">The component cannot be cloned.</exception>
+    public static CloneRequest Parse(ClusterState state, CreateCloneRequest request, IReadOnlyList<ComponentSpec> files)
+    {
+        var name = Clip.To(request.Component, Names.MaxName);
+        if (state.Running.Components.GetValueOrDefault(request.Component) is not { Deleting: false } component)
+        {
+            throw Errors.NotFound($"There is no component '{name}'; 'pryvd component list' shows those that exist.");
+        }
+
+        if (component.Spec.Cloned is { } clone)
+        {
+            throw Errors.Invalid($"{name} is itself a clone. Clone {clone.Of} instead.");
+        }
+
+        if (component.Spec.Count == 0)
+        {
+            throw Errors.Invalid($"{name} cannot be cloned: it has no instances, or one on each node.");
+        }
+
+        var next = files.FirstOrDefault(spec => spec.Name == component.Name);
+        if (files.Count > 0 && next is null)
+        {
+            throw Errors.Invalid($"The files do not contain the component {name}.");
+        }
+
+        // During an update the data may still belong to the previous version.
+        var current = BackupJob.SourceAssignment(state, new InstanceId(component.Name, 0))?.Spec ?? component.Spec;
+        return new CloneRequest(request, current with { Count = component.Spec.Count }, next);
+    }
+
+    /// <summary>Returns the change that creates the clone and starts its job.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The clone would not be a valid component.</exception>
+    public JobChange ToJob(bool isIsolated)
+    {
+        var clone = CloneJob.Create(SpecOf(Current, isIsolated), Current.KeepsData ? Sources() : []);
+        if (Next is null)
+        {
+            return clone;
+        }
+
+        if (Current.KeepsData && (Current.Parts.Count > 0) != (Next.Parts.Count > 0))
+        {
+            throw Errors.Conflict($"The new version of {Current.Name} would not find its data: parts use other folders.");
+        }
+
+        var next = SpecOf(Next with { Count = Current.Count }, isIsolated);
+        return SpecJson.Write(next).Length <= MaxSpecCharacters
+            ? RehearsalJob.Create(clone, next, Request.Keep)
+            : throw Errors.Invalid($"A rehearsal takes a component of at most {MaxSpecCharacters >> 10} KiB, including templates.");
+    }
+
+    private ComponentSpec SpecOf(ComponentSpec original, bool isIsolated)
+    {
+        var spec = Clones.SpecOf(original, Name, isIsolated);
+        return SpecRules.Validate(spec) is [var error, ..]
+            ? throw Errors.Invalid($"{original.Name} cannot be cloned: {error.Message}.")
+            : spec;
+    }
+
+    private List<string> Sources()
+    {
+        if (Request.Sources.Count == 0)
+        {
+            return [.. Enumerable.Repeat(CloneJob.Live, Current.Count)];
+        }
+
+        if (Request.Sources.Count != Current.Count)
+        {
+            throw Errors.Conflict($"{Current.Name} has {Current.Count} instances, but {Request.Sources.Count} copies were named.");
+        }
+
+        return [.. Request.Sources.Select(SourceOf)];
+    }
+
+    private static string SourceOf(CloneSource source)
+    {
+        var isId = source.Id.Length is > 0 and <= MaxIdLength && source.Id.All(char.IsAsciiHexDigit);
+        if (!isId || (source.NodeId.Length > 0 && !Names.IsName(source.NodeId)))
+        {
+            throw Errors.Invalid($"'{Clip.To(source.Id, MaxIdLength)}' is not the id of a copy or a backup.");
+        }
+
+        return source.NodeId.Length == 0 ? source.Id : $"{new CopySource(new NodeId(source.NodeId), source.Id)}";
+    }
+}

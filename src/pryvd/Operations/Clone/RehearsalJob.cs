@@ -1,0 +1,160 @@
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Tries an update on a clone. The clone first runs the current version, because a <c>release</c> hook runs alongside that
+/// version. The planner then updates the clone as it would update the original, and the job deletes the clone.
+/// </summary>
+public static class RehearsalJob
+{
+    /// <summary>Milliseconds from applying the new version until the update passed or failed.</summary>
+    public static readonly JobField<long?> UpdateMs = JobField.OptionalInteger("update_ms");
+
+    private const string NameSuffix = "-rehearsal";
+    private const string OutputStep = "output";
+
+    /// <summary>The spec of the clone with the new version, until it is applied.</summary>
+    private static readonly JobField<string> NextSpec = JobField.Text("next_spec");
+
+    private static readonly JobField<long> AppliedAtMs = JobField.Integer("applied_ms");
+    private static readonly JobField<bool> KeepsClone = JobField.Flag("keep");
+    private static readonly JobField<string> Failure = JobField.Text("why");
+
+    /// <summary>The instance whose output is shown.</summary>
+    private static readonly JobField<InstanceId?> Shown = JobField.Instance("shown");
+
+    private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(15);
+
+    public static readonly JobKind Kind = new(
+        "rehearse",
+        [
+            .. CloneJob.CopySteps,
+            new("start", Start),
+            new("update", Update),
+            new(OutputStep, CollectOutput),
+            new("delete", Finish),
+        ]
+    );
+
+    public static string CloneNameOf(string component) =>
+        component[..Math.Min(component.Length, SpecLimits.NameCharacters - NameSuffix.Length)] + NameSuffix;
+
+    /// <summary>Turns the change that creates a clone into the start of a rehearsal.</summary>
+    /// <param name="next">The spec of the clone with the new version.</param>
+    public static JobChange Create(JobChange clone, ComponentSpec next, bool keepsClone) =>
+        clone with
+        {
+            Job = (clone.Job with { Kind = Kind.Name }).With(NextSpec, SpecJson.Write(next)).With(KeepsClone, keepsClone),
+        };
+
+    public static bool HasFailed(Job job) => job.Get(Failure).Length > 0;
+
+    private static StepResult Start(Job job, StepInput input) => CloneJob.WithClone(job, input, clone =>
+    {
+        if (CloneJob.FindUnready(input, clone) is null)
+        {
+            return StepResult.Done();
+        }
+
+        return CloneJob.FindStartFailure(input, clone) is { } failure
+            ? Conclude(job, input, clone, $"the new version was not tried, because the current one fails on the clone: {failure}")
+            : StepResult.Wait($"starting the current version on {clone.Name}");
+    });
+
+    private static StepResult Update(Job job, StepInput input) => CloneJob.WithClone(job, input, clone =>
+    {
+        var waiting = StepResult.Wait($"updating {clone.Name} to the new version");
+        if (job.Get(NextSpec) is { Length: > 0 } next)
+        {
+            return waiting with
+            {
+                Job = job.With(NextSpec, "").With(AppliedAtMs, input.NowMs),
+                CloneChange = new CloneChange(clone.Name, SpecJson.Read(next)),
+            };
+        }
+
+        var elapsedMs = Math.Max(0, input.NowMs - job.Get(AppliedAtMs));
+        var timed = job.With(UpdateMs, elapsedMs);
+        if (FindUpdateFailure(input, clone) is { } failure)
+        {
+            return Conclude(timed, input, clone, $"the new version failed after {Seconds(elapsedMs)}: {failure}");
+        }
+
+        var isFinished = clone.Update.Stage == UpdateStage.None && CloneJob.FindUnready(input, clone) is null;
+        return isFinished ? Conclude(timed, input, clone, failure: "") : waiting;
+    });
+
+    private static string? FindUpdateFailure(StepInput input, Component clone)
+    {
+        if (clone.Update.Failed > 0)
+        {
+            return clone.Update.Reason;
+        }
+
+        if (UpdateProgress.From(input.State, clone) is { Phase: UpdatePhase.Halted } halted)
+        {
+            return halted.Detail;
+        }
+
+        // The planner enforces the deadline of each instance. This limit ends an update that nothing monitors.
+        var policy = clone.Spec.EffectiveUpdatePolicy;
+        var releaseMs = clone.Spec.Hooks.GetValueOrDefault(HookNames.Release)?.TimeoutMs ?? 0;
+        var limitMs = releaseMs + ((clone.Spec.Count + 1L) * (policy.DeadlineMs + policy.HealthyForMs));
+        return input.Waited.TotalMilliseconds > limitMs ? "the update did not finish in time" : null;
+    }
+
+    /// <summary>
+    /// Records the result. The output is that of the instance that failed, or else of the one that ran the hook.
+    /// </summary>
+    private static StepResult Conclude(Job job, StepInput input, Component clone, string failure)
+    {
+        var shown = CloneJob.FindUnready(input, clone)?.Instance ?? new InstanceId(clone.Name, 0);
+        var concluded = job.With(NextSpec, "").With(Failure, failure).With(Shown, shown);
+        return StepResult.Done() with { Job = concluded, NextStep = OutputStep };
+    }
+
+    /// <summary>
+    /// Has the node copy the last output into the job's output, which outlasts the clone. The work stays in the job's record, so
+    /// that a client that watches the job keeps reading from that node.
+    /// </summary>
+    private static StepResult CollectOutput(Job job, StepInput input)
+    {
+        var waiting = StepResult.Wait("collecting the last output");
+        if (job.Work is { } work)
+        {
+            var hasEnded = input.ResultOf(work) is { State: not WorkState.Running } || input.Waited > OutputTimeout;
+            return hasEnded ? StepResult.Done() : waiting;
+        }
+
+        if (input.State.Running.Assignments.Find(job.Get(Shown)!.Value) is not { } assignment)
+        {
+            return StepResult.Done();
+        }
+
+        var task = new JobWork
+        {
+            Node = assignment.Node,
+            Action = JobWork.CopyOutput,
+            Command = $"{assignment.Instance}",
+        };
+        return waiting with { Job = job with { Work = task } };
+    }
+
+    private static StepResult Finish(Job job, StepInput input)
+    {
+        if (!job.Get(KeepsClone) && CloneJob.Delete(job, input) is { Outcome: StepOutcome.Wait } deleting)
+        {
+            return deleting;
+        }
+
+        var kept = job.Get(KeepsClone) ? $", and the clone {job.Get(CloneJob.CloneName)} is kept" : "";
+        var effect = $"{job.Get(Job.CloneOf)} was not updated{kept}";
+        return HasFailed(job)
+            ? new StepResult(StepOutcome.Fail, $"{effect}; {job.Get(Failure)}")
+            : StepResult.Done($"the new version passed; its update took {Seconds(job.Get(UpdateMs) ?? 0)}. {effect}");
+    }
+
+    private static string Seconds(long ms) => JobMessages.Time(TimeSpan.FromSeconds(Math.Round(ms / 1_000.0, 1)));
+}

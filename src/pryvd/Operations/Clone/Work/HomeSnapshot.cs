@@ -1,0 +1,87 @@
+using System.Diagnostics;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Drivers;
+using Pryvd.Backup.Snapshots;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Copies the home of a running instance as it is at one point in time. The guard runs this as a process of its own, because the
+/// daemon may not set all modes of files.
+/// </summary>
+/// <param name="pauseLimit">How long the instance may be paused for the last pass.</param>
+internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit)
+{
+    /// <summary>The hidden command that runs this class.</summary>
+    public const string Verb = "snapshot-home";
+
+    private const int MaxAttempts = 3;
+    private const int MaxLivePasses = 5;
+    private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
+
+    /// <param name="folder">The folder for the copy, which must not exist.</param>
+    /// <exception cref="IOException">No consistent copy could be made.</exception>
+    /// <exception cref="DriverException">The instance could not be paused.</exception>
+    public async Task TakeAsync(string folder, CancellationToken cancel)
+    {
+        if (!Directory.Exists(paths.Home(instance)))
+        {
+            throw new DirectoryNotFoundException($"{paths.Home(instance)} does not exist");
+        }
+
+        DurableFile.CreateFolder(folder);
+
+        // With this date no file is old enough to be hard-linked. A clone must not share any file with its original.
+        var tree = new TreeCopy(paths.Home(instance), folder, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch);
+        await using var driver = new GuardDriver(paths.Data);
+        for (var attempt = 1; attempt <= MaxAttempts; attempt++)
+        {
+            CopyWhileRunning(tree, cancel);
+            if (await TryCopyWhilePausedAsync(driver, tree, cancel))
+            {
+                return;
+            }
+        }
+
+        throw new IOException(
+            $"the last changes could not be copied within the pause limit of {JobMessages.Time(pauseLimit)}. "
+                + $"Raise {SettingRule.PauseLimitMs.Key}, or clone an earlier copy with --at"
+        );
+    }
+
+    private static void CopyWhileRunning(TreeCopy tree, CancellationToken cancel)
+    {
+        for (var pass = 1; pass <= MaxLivePasses; pass++)
+        {
+            var startedAt = Stopwatch.GetTimestamp();
+            tree.Update(isFrozen: false, cancel);
+            if (Stopwatch.GetElapsedTime(startedAt) < TargetPassDuration)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <returns>False if the instance resumed before the pass was complete.</returns>
+    private async Task<bool> TryCopyWhilePausedAsync(GuardDriver driver, TreeCopy tree, CancellationToken cancel)
+    {
+        var pause = await driver.FreezeAsync(instance, pauseLimit, cancel)
+            ?? throw new DriverException("the guard is too old to pause an instance; restart pryvd-guard");
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(pauseLimit);
+        try
+        {
+            tree.Update(isFrozen: true, limit.Token);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            await pause.ThawAsync();
+            return false;
+        }
+
+        return (await pause.ThawAsync()).Error is null;
+    }
+}

@@ -1,0 +1,89 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Keeps a snapshot of each complete standby round, where the file system lets copies share their blocks.
+/// <see cref="CopyPolicy"/> decides when a snapshot is deleted.
+/// </summary>
+internal sealed class StandbyHistory(AgentContext context)
+{
+    /// <summary>Data that does not change gets a new snapshot this often, so that its history does not expire.</summary>
+    private const long IdleIntervalMs = 3_600_000;
+
+    /// <summary>For each instance whose standby has not changed since its last snapshot: the time of that snapshot.</summary>
+    private readonly ConcurrentDictionary<InstanceId, long> _upToDate = new();
+
+    private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
+
+    /// <summary>
+    /// Takes the snapshot. A failure is logged and does not affect the standby. The caller holds the instance's lock.
+    /// </summary>
+    /// <param name="hasChanged">False if the round only advanced the time of the standby.</param>
+    public async Task RecordAsync(InstanceId instance, StandbyFolder standby, bool hasChanged, CancellationToken cancel)
+    {
+        if (hasChanged)
+        {
+            _upToDate.TryRemove(instance, out _);
+        }
+
+        try
+        {
+            if (standby.Complete is { } complete && IsDue(instance, complete.MomentMs))
+            {
+                await SnapshotAsync(instance, standby, complete, cancel);
+            }
+
+            _lastErrors.TryRemove(instance, out _);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or WorkException or DriverException)
+        {
+            if (_lastErrors.GetValueOrDefault(instance) != failure.Message)
+            {
+                context.Session.Context.Logger.LogWarning("The history of {Instance} has a gap: {Reason}", instance, failure.Message);
+            }
+
+            _lastErrors[instance] = failure.Message;
+        }
+    }
+
+    private bool IsDue(InstanceId instance, long timeMs)
+    {
+        var paths = context.Self.Paths;
+        var isCovered =
+            _upToDate.TryGetValue(instance, out var lastMs)
+            && timeMs - lastMs < IdleIntervalMs
+            && Directory.Exists(paths.History(instance, lastMs));
+        return !isCovered
+            && !Directory.Exists(paths.History(instance, timeMs))
+            && CopyPolicy.HistoryMs(context.Session.Store.Read().State) > 0
+            && !CopyRetention.IsShortForHistory(paths);
+    }
+
+    /// <summary>The snapshot gets its name only when it is complete and on the disk.</summary>
+    private async Task SnapshotAsync(InstanceId instance, StandbyFolder standby, CompleteCopy complete, CancellationToken cancel)
+    {
+        var (tree, unfinished) = (standby.TreeOf(complete.Tree), $"{standby.Work}/history");
+        await Task.Run(() => CopyStore.Delete(unfinished), cancel);
+        if (!await LocalCopy.TryShareAsync(context.Driver, tree, unfinished, cancel))
+        {
+            return;
+        }
+
+        if (HomeMarker.Read(unfinished) is not { } marker || marker != HomeMarker.Read(tree))
+        {
+            throw new IOException($"The snapshot of {tree} lacks the marker of the standby.");
+        }
+
+        await Task.Run(() => DurableFile.FlushAll(unfinished), cancel);
+        CopyStore.Rename(unfinished, context.Self.Paths.History(instance, complete.MomentMs));
+        _upToDate[instance] = complete.MomentMs;
+    }
+}

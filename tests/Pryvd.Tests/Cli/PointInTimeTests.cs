@@ -1,0 +1,56 @@
+using Pryv.V1;
+using Pryvd.Cli;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Parsing;
+
+namespace Pryvd.Tests.Cli;
+
+public sealed class PointInTimeTests
+{
+    private static readonly DateTimeOffset Now = new(2027, 1, 4, 12, 0, 0, TimeSpan.Zero);
+
+    [Theory]
+    [InlineData("10 minutes ago", 600)]
+    [InlineData("1 hour 30 min ago", 5_400)]
+    [InlineData("2 days ago", 172_800)]
+    [InlineData("45 seconds ago", 45)]
+    [InlineData("2h ago", 7_200)]
+    [InlineData("10m", 600)]
+    [InlineData("11:30", 1_800)]
+    [InlineData("2027-01-04T12:00:00+01:00", 3_600)]
+    public void A_time_is_absolute_or_relative(string text, int secondsAgo) =>
+        Assert.Equal(Now.AddSeconds(-secondsAgo), PastTime.Parse(text, Now, TimeZoneInfo.Utc));
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("10")]
+    [InlineData("10 ago")]
+    [InlineData("3 months ago")]
+    [InlineData("12:30")]
+    public void An_ambiguous_or_future_time_is_refused(string text) =>
+        Assert.Throws<CliException>(() => PastTime.Parse(text, Now, TimeZoneInfo.Utc));
+
+    [Theory]
+    [InlineData(99, 0, null)]
+    [InlineData(250, 0, 200L)]
+    [InlineData(900, 0, 400L)]
+    [InlineData(250, 300, 200L)]
+    [InlineData(350, 300, null)]
+    [InlineData(450, 300, 400L)]
+    public void The_newest_fixed_copy_that_had_not_been_replaced_is_chosen(long timeMs, long replacedMs, long? expected)
+    {
+        CopyInfo[] copies = [Copy("history", 100), Copy("history", 200), Copy("retired", 400), Copy("standby", 800), Copy("home", 900)];
+
+        Assert.Equal(expected, PointInTime.Choose(PointInTime.Candidates(copies, []), "db/0", timeMs, replacedMs)?.TimeMs);
+    }
+
+    private static CopyInfo Copy(string role, long timeMs) =>
+        new()
+        {
+            Instance = "db/0",
+            Role = role,
+            TimeMs = timeMs,
+            Complete = true,
+            HasMarker = true,
+        };
+}
