@@ -21,7 +21,6 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
         """;
 
     [LabFact("rsync", "mkfs.btrfs")]
-    [Trait("Length", "Long")]
     public Task A_mistake_is_undone_from_history_on_Btrfs() => UndoMistakeAsync("btrfs");
 
     [LabFact("rsync", "mkfs.xfs")]
