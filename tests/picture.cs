@@ -6,10 +6,10 @@ using System.Diagnostics;
 using System.Globalization;
 using PuppeteerSharp;
 
-// make picture: takes a browser screenshot of a 'pryvd dev' cluster while one of its examples is being updated.
+// make picture: takes a browser screenshot of a 'pryvd dev' cluster that runs the application in picture.yaml.
 // dotnet run tests/picture.cs -- PROGRAM FILE
 const string browserPath = "/usr/bin/chromium";
-const string view = "nodes/component:registry";
+const string view = "components/db";
 const int patience = 120_000;
 var (program, file) = (Path.GetFullPath(args[0]), Path.GetFullPath(args[1]));
 var data = Directory.CreateTempSubdirectory("pryvd-picture-").FullName;
@@ -19,16 +19,20 @@ if (!File.Exists(browserPath))
     return 1;
 }
 
-using var cluster = Started("dev", "--data-dir", data);
+// The instances run as other users, who must be able to reach their folders.
+Process.Start("chmod", ["755", data]).WaitForExit();
+using var cluster = Started("dev", "--no-examples", "--data-dir", data);
 Process? door = null;
 try
 {
     var socket = await FoundAsync(cluster, "PRYVD_SOCKET=");
     door = Started("ui", "--no-browser", "--socket", socket);
     var page = $"http://{await FoundAsync(door, "http://")}";
-    await CommandAsync("var", "set", "pryvd.standby=0s", "--socket", socket);
-    await CommandAsync("component", "scale", "core=3", "--yes", "--socket", socket);
-    await CommandAsync("component", "scale", "registry=4", "--yes", "--socket", socket);
+    string[] files = ["tests/picture.yaml", "examples/redis/redis.yaml", "examples/nginx/proxy.yaml"];
+    await CommandAsync(["component", "apply", .. files, "--yes", "--socket", socket]);
+    await CommandAsync("backup", "setup", $"{data}/backups", "--socket", socket);
+    await CommandAsync("backup", "create", "--socket", socket);
+    await CommandAsync("backup", "verify", "db/0", "--socket", socket);
 
     await using var browser = await Puppeteer.LaunchAsync(
         new LaunchOptions
@@ -37,7 +41,7 @@ try
             DefaultViewport = new ViewPortOptions
             {
                 Width = 1240,
-                Height = 480,
+                Height = 440,
                 DeviceScaleFactor = 1.5,
             },
             Args =
@@ -54,10 +58,11 @@ try
         new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = "light" },
     ]);
     await tab.GoToAsync($"{page}#{view}");
-    await ShowsAsync(tab, "!document.querySelector('#summary .mark:not(.good)') && document.querySelector('#panel .actions')");
-
-    await CommandAsync("component", "apply", Changed("registry"), "--yes", "--detach", "--socket", socket);
-    await ShowsAsync(tab, "document.querySelector('#panel li .mark.busy')");
+    await ShowsAsync(
+        tab,
+        "!document.querySelector('#list .mark:not(.good)') && /Standby\\s+\\d/.test(document.body.innerText) "
+            + "&& [...document.querySelectorAll('#list .u')].filter(usage => usage.innerText.includes('MB')).length >= 5"
+    );
     await tab.ScreenshotAsync(file);
     Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{file}: {new FileInfo(file).Length / 1000} kB"));
     return 0;
@@ -106,17 +111,6 @@ async Task CommandAsync(params string[] arguments)
     {
         throw new InvalidOperationException($"'pryvd {string.Join(' ', arguments)}' exited with code {command.ExitCode}.");
     }
-}
-
-// Each instance of the new version has to stay healthy for a while before the next one follows.
-string Changed(string example)
-{
-    var folder = Path.GetFullPath($"examples/{example}");
-    var text = File.ReadAllText(Path.Combine(folder, $"{example}.yaml"))
-        .Replace("artifact: ", $"artifact: {folder}/", StringComparison.Ordinal);
-    var changed = Path.Combine(data, $"{example}.yaml");
-    File.WriteAllText(changed, $"{text}count: 4\nupdate: {{ healthy_for: 30s }}\nenvironment: {{ COLOUR: blue }}\n");
-    return changed;
 }
 
 Task ShowsAsync(IPage tab, string expression) =>

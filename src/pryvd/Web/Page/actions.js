@@ -73,6 +73,10 @@ const OF = {
       },
     ];
   },
+  alert: ({ subject }) => [{
+    label: 'Acknowledge', text: `The data losses and the ended incidents of ${subject} are removed from the alerts. No data is changed.`,
+    command: `pryvd alert acknowledge ${subject}`, does: () => post('Receivers/AcknowledgeAlerts', { names: [subject] }),
+  }],
   var: ({ scope, key, secret }) => [!secret && { label: 'Change', open: () => changeVar(scope, key) }],
   job({ id, state }) {
     return [

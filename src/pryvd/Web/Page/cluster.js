@@ -12,6 +12,7 @@ const FEWEST_FOR_ALL = 20;
 const HIDDEN_TAB_TIMEOUT = 30000;
 const MAX_FOUND = 100;
 const MEASURED_EVERY = 10000;
+const HISTORY_INTERVAL = 60000;
 
 // The number of characters of a value that a row shows.
 const MAX_VALUE_LENGTH = 300;
@@ -40,6 +41,10 @@ export class Cluster {
   reasons;
   // The current resource usage of nodes and instances, by subject.
   present;
+  // How well the data of the open component is protected.
+  safety;
+  // The times of the open component's snapshots that can be restored.
+  history;
   events = [];
   // Why the node does not answer; null while it does.
   failure = null;
@@ -59,6 +64,8 @@ export class Cluster {
     this.#changed = changed;
     [this.users, this.traffic, this.logs] = [findUsers, readTraffic, findLines].map(ask => new PolledQuery(ask, changed));
     this.reasons = new PolledQuery(explain, changed, MEASURED_EVERY);
+    this.safety = new PolledQuery(readSafety, changed);
+    this.history = new PolledQuery(readHistory, changed, HISTORY_INTERVAL);
     this.present = new PolledQuery(readCurrent, changed, MEASURED_EVERY);
   }
 
@@ -224,6 +231,7 @@ export class Cluster {
     this.instancesOf = new Map();
     for (const component of this.components.values()) {
       for (const instance of component.instances) {
+        instance.isDown = instance.state === 'unknown' && instance.wanted && this.nodes.get(instance.node)?.state === 'dead';
         const there = this.instancesOf.get(instance.node);
         there ? there.push(instance) : this.instancesOf.set(instance.node, [instance]);
       }
@@ -248,6 +256,16 @@ export const componentOf = instance => instance.id.slice(0, instance.id.lastInde
 async function explain(ids, signal) {
   const replies = await Promise.all(ids.map(instance => get('Components/ExplainInstance', { instance }, signal)));
   return new Map(replies.map(({ next }, index) => [ids[index], next.join(' ')]));
+}
+
+// Only the leader knows the age of a standby, so the read is stale only if there is no leader.
+async function readSafety({ name, isStale }, signal) {
+  return (await get('Components/GetComponent', { name, 'mode.stale': isStale }, signal)).component;
+}
+
+async function readHistory(name, signal) {
+  const { copies } = await get('DataCopies/ListCopies', { component: name }, signal);
+  return { name, times: copies.filter(copy => copy.role === 'history').map(copy => Number(copy.timeMs)) };
 }
 
 async function findUsers(prefix, signal) {

@@ -1,8 +1,11 @@
-// A virtual list: only the visible rows are in the DOM. All rows have the same height.
+// A virtual list: only the visible rows are in the DOM. A row is assumed to have the minimum height until it is drawn and measured.
 
 import { h } from './dom.js';
 
 const SPARE = 6;
+
+// Measuring rows moves others into view, which must be measured too.
+const MAX_PASSES = 3;
 
 const isChoice = row => !row.title || row.open;
 
@@ -15,6 +18,9 @@ export class List {
   #open;
   #active = null;
   #height = 30;
+  // The measured height of each row by key, and the position of each row followed by the total height.
+  #heights = new Map();
+  #tops = [0];
 
   // draw(row) gives the cells of a row, open(row) is called when one is chosen.
   constructor(host, draw, open) {
@@ -29,17 +35,33 @@ export class List {
 
   // Each row has a key. Heading rows can be selected only if they open something. The scroll position stays fixed when rows above it change.
   set(rows) {
-    const top = Math.floor(this.#host.scrollTop / this.#height);
-    const anchor = this.#host.scrollTop > 0 ? this.#rows[top]?.key : undefined;
-    this.#rows = rows;
     this.#height = parseFloat(getComputedStyle(this.#host).getPropertyValue('--row')) || this.#height;
-    this.#space.style.height = `${rows.length * this.#height}px`;
-    const now = anchor === undefined || rows[top]?.key === anchor ? -1 : rows.findIndex(row => row.key === anchor);
-    if (now >= 0) {
-      this.#host.scrollTop += (now - top) * this.#height;
+    this.#layOut(rows);
+    this.#render();
+  }
+
+  #layOut(rows) {
+    const first = this.#indexAt(this.#host.scrollTop);
+    const anchor = this.#host.scrollTop > 0 ? this.#rows[first]?.key : undefined;
+    const anchorTop = this.#tops[first];
+    const heights = new Map();
+    [this.#rows, this.#tops] = [rows, [0]];
+    for (const { key } of rows) {
+      const measured = this.#heights.get(key);
+      measured && heights.set(key, measured);
+      this.#tops.push(this.#tops.at(-1) + (measured ?? this.#height));
     }
 
-    this.#render();
+    this.#heights = heights;
+    this.#space.style.height = `${this.#tops.at(-1)}px`;
+    const now = anchor === undefined ? -1 : rows.findIndex(row => row.key === anchor);
+    if (now >= 0 && this.#tops[now] !== anchorTop) {
+      this.#host.scrollTop += this.#tops[now] - anchorTop;
+    }
+  }
+
+  #indexAt(position) {
+    return Math.max(0, this.#tops.findLastIndex(top => top <= position));
   }
 
   select(key) {
@@ -53,15 +75,42 @@ export class List {
   }
 
   #render() {
-    const first = Math.max(0, Math.floor(this.#host.scrollTop / this.#height) - SPARE);
-    const last = Math.min(this.#rows.length, Math.ceil((this.#host.scrollTop + this.#host.clientHeight) / this.#height) + SPARE);
+    for (let pass = 0; pass < MAX_PASSES; pass++) {
+      this.#place();
+      if (!this.#measure()) {
+        return;
+      }
+
+      this.#layOut(this.#rows);
+    }
+
+    this.#place();
+  }
+
+  // Returns true if the height of a row has changed. The rows of a hidden list have no height.
+  #measure() {
+    let hasChanged = false;
+    for (const [key, { element }] of this.#shown) {
+      const height = element.offsetHeight;
+      if (height > 0 && height !== (this.#heights.get(key) ?? this.#height)) {
+        this.#heights.set(key, height);
+        hasChanged = true;
+      }
+    }
+
+    return hasChanged;
+  }
+
+  #place() {
+    const first = Math.max(0, this.#indexAt(this.#host.scrollTop) - SPARE);
+    const last = Math.min(this.#rows.length, this.#indexAt(this.#host.scrollTop + this.#host.clientHeight) + 1 + SPARE);
     const shown = new Map();
     for (let index = first; index < last; index++) {
       const row = this.#rows[index];
       const look = JSON.stringify(row);
       const known = this.#shown.get(row.key);
       const element = known?.look === look ? known.element : this.#make(row);
-      element.style.transform = `translateY(${index * this.#height}px)`;
+      element.style.transform = `translateY(${this.#tops[index]}px)`;
       if (isChoice(row)) {
         element.setAttribute('aria-posinset', index + 1);
         element.setAttribute('aria-selected', row.key === this.#active);
@@ -119,8 +168,7 @@ export class List {
     }
 
     if (this.#rows[to]) {
-      const top = to * this.#height;
-      this.#host.scrollTop = Math.min(top, Math.max(this.#host.scrollTop, top + this.#height - this.#host.clientHeight));
+      this.#host.scrollTop = Math.min(this.#tops[to], Math.max(this.#host.scrollTop, this.#tops[to + 1] - this.#host.clientHeight));
       this.select(this.#rows[to].key);
     }
   }

@@ -1,13 +1,14 @@
 // The details panel beside the list. Its fields follow the cluster; history and output are fetched when it opens.
 
 import { actions } from './actions.js';
+import { alertsOn, drawAlert, hasEnded, idOf, nameOf, periodOf, safetyOf } from './alerts.js';
 import { ApiError, get, stream } from './api.js';
 import { componentOf } from './cluster.js';
-import { clock, count, duration, h, mark, since } from './dom.js';
+import { clock, count, duration, h, mark, since, visible } from './dom.js';
 import { showCharts, usageOfInstances } from './figures.js';
 import { lineOf, logForm, showLine } from './logs.js';
 import { followOutput, showLines } from './output.js';
-import { changeOf, componentKind, componentWord, healthOf, instanceKind, instanceWord, isOver, hasProblem, jobKind, jobName, nodeKind, nodeWord, noticeOn, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
+import { changeOf, componentKind, componentWord, healthOf, instanceKind, instanceWord, isOver, hasProblem, jobKind, jobName, nodeKind, nodeWord, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
 
 const MAX_INSTANCES = 200;
 const FIRST_LINES = 200;
@@ -62,6 +63,20 @@ export class Panel {
     }
 
     this.#updateFacts();
+    const [kind, id] = split(this.#key);
+    for (const box of this.#facts.querySelectorAll('[data-live]')) {
+      const parts = LIVE[box.dataset.live](this.#cluster, kind, id);
+      if (box.textContent !== parts.map(part => part.textContent).join('')) {
+        box.replaceChildren(...parts);
+      }
+    }
+
+    for (const cell of this.#facts.querySelectorAll('[data-why]')) {
+      const instance = findInstance(this.#cluster, cell.dataset.why);
+      const text = visible(instance && hasProblem(instance) ? whyOf(this.#cluster, instance) : instance?.detail ?? '');
+      cell.textContent !== text && (cell.textContent = text);
+    }
+
     for (const cell of this.#facts.querySelectorAll('[data-used-by]')) {
       cell.textContent = usageOfInstances(this.#cluster.present.answer, [{ id: cell.dataset.usedBy }]).filter(Boolean).join(' cores, ');
     }
@@ -71,7 +86,7 @@ export class Panel {
     const [kind, id] = split(this.#key);
     const found = FIND[kind]?.(this.#cluster, id);
     const isLoaded = this.#cluster.isLoaded && !(kind === 'var' && this.#cluster.vars.isOpen);
-    const look = JSON.stringify(found ?? isLoaded) + noticeOn(this.#cluster, `${kind}/${id}`) + (kind === 'node' ? JSON.stringify(this.#cluster.instancesOf.get(id) ?? []) : kind === 'component' ? JSON.stringify([...this.#cluster.reasons.answer ?? []]) : '');
+    const look = JSON.stringify(found ?? isLoaded) + (kind === 'node' ? JSON.stringify(this.#cluster.instancesOf.get(id) ?? []) : '');
     if (look !== this.#look) {
       this.#look = look;
       if (found && TITLE[kind]) {
@@ -105,7 +120,7 @@ const FIND = {
   instance: findInstance,
   event: (cluster, position) => cluster.events.find(event => event.position === position),
   var: (cluster, name) => cluster.vars.answer.find(item => `${item.scope}:${item.key}` === name),
-  notice: (cluster, index) => cluster.status?.notices[index],
+  notice: (cluster, id) => [...cluster.status?.needs ?? [], ...cluster.status?.ended ?? []].find(alert => idOf(alert) === id),
   job: (cluster, id) => cluster.jobs.find(job => job.id === id),
   line: (_, id) => lineOf(id),
   host: (cluster, name) => cluster.traffic.answer?.routes.find(route => route.host === name),
@@ -117,12 +132,32 @@ function findInstance(cluster, id) {
 }
 
 // Titles for objects whose id is not readable.
-const TITLE = { event: event => event.subject, var: item => item.key, job: jobName, notice: () => 'Notice', line: line => line.instance ?? line.node };
+const TITLE = { event: event => event.subject, var: item => item.key, job: jobName, notice: alert => `${nameOf(alert)}: ${word(alert.code)}`, line: line => line.instance ?? line.node };
+
+// Parts of a panel whose text changes with time. They are redrawn on their own, so that buttons keep the focus.
+const LIVE = {
+  alerts: (cluster, kind, id) => alertsOn(cluster, kind, id).map(drawAlert),
+  safety(cluster, _, name) {
+    cluster.safety.seek({ name, isStale: !cluster.status?.quorum });
+    const { answer } = cluster.safety;
+    if (answer?.name !== name || !answer.safety) {
+      return [];
+    }
+
+    cluster.history.seek(name);
+    const snapshots = cluster.history.answer?.name === name ? cluster.history.answer.times : undefined;
+    const isDown = cluster.components.get(name).instances.some(instance => instance.isDown);
+    return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, isDown))];
+  },
+};
+
+const live = part => h('div', { 'data-live': part });
 
 const FACTS = {
   node: (node, cluster, linkTo) => [
+    live('alerts'),
     facts({
-      State: stated(nodeKind(node), nodeWord(node)), Notice: noticeOn(cluster, `node/${node.name}`), Address: node.address, Datacenter: node.datacenter, Group: node.group, Duties: node.duties.join(', '),
+      State: stated(nodeKind(node), nodeWord(node)), Address: node.address, Datacenter: node.datacenter, Group: node.group, Duties: node.duties.join(', '),
       Tags: Object.entries(node.tags).map(([key, value]) => `${key}=${value}`).join(', '), Version: node.version, Logs: searchLink(node.name),
     }),
     ...actions('node', node, cluster),
@@ -134,17 +169,19 @@ const FACTS = {
     Tags: Object.entries(machine.tags).map(([key, value]) => `${key}=${value}`).join(', '),
   })],
   component: (component, cluster, linkTo) => [
-    facts({ State: stated(componentKind(component), componentWord(component) || healthOf(component)), Notice: noticeOn(cluster, `component/${component.name}`), Version: `v${component.version}`, Update: updateOf(component).text }),
+    live('alerts'),
+    facts({ State: stated(componentKind(component), componentWord(component) || healthOf(component)), Version: `v${component.version}`, Update: updateOf(component).text }),
     ...actions('component', component, cluster),
+    live('safety'),
     ...instances(component.instances, cluster, linkTo, instance => instance.node || 'no node'),
     h('details', {}, h('summary', {}, 'Specification'), h('pre', {}, ...linesOf(component.specJson))),
   ],
   instance: (instance, cluster, linkTo) => [
+    live('alerts'),
     facts({
       State: stated(instanceKind(instance), `${instanceWord(instance)}${Number(instance.sinceMs) && !['unknown', 'scheduled'].includes(instance.state) ? ` for ${since(instance.sinceMs)}` : ''}`),
       Role: instance.role && `${instance.role}${Number(instance.behind) ? `, ${instance.behind} behind` : ''}`,
       Detail: instance.detail,
-      Notice: noticeOn(cluster, `instance/${instance.id}`),
       Node: instance.node ? h('a', { href: linkTo(`node:${instance.node}`) }, instance.node) : 'none yet',
       Why: instance.reason,
       Component: h('a', { href: linkTo(`component:${componentOf(instance)}`) }, componentOf(instance)),
@@ -157,7 +194,11 @@ const FACTS = {
     ...actions('instance', instance, cluster),
     ...runs(instance.runs ?? []),
   ],
-  notice: text => [h('p', {}, text)],
+  notice: (alert, cluster, linkTo) => [
+    hasEnded(cluster, alert) ? h('p', { class: 'alert' }, alert.text) : drawAlert(alert),
+    facts({ Subject: subjectLink(alert.subject, linkTo), When: hasEnded(cluster, alert) && periodOf(alert) }),
+    ...(alert.loss || hasEnded(cluster, alert) ? actions('alert', alert, cluster) : []),
+  ],
   host: ({ targets }, _, linkTo) => [facts({
     'Served by': targets.length > 0 ? h('span', {}, targets.flatMap((target, index) => [index ? ', ' : '', h('a', { href: linkTo(`instance:${target.instance}`) }, target.instance)])) : 'no healthy instance',
   })],
@@ -197,7 +238,7 @@ const PAST = {
   component: {
     title: 'Versions', changesWith: component => `${component.version} ${updateOf(component).state}`,
     read: async name => (await get('Components/GetComponentHistory', { name, ...STALE })).versions.map((version, index) => [
-      `v${version.version}`, Number(version.timeMs) ? clock(version.timeMs) : '', index === 0 && ['open', 'ran'].includes(version.fate) ? 'present' : version.fate === 'open' ? '' : version.fate, [version.reason, ...version.fields.map(field => `${field.path}: ${field.old || 'none'} → ${field.new || 'none'}`)].filter(Boolean).join(', ')]),
+      `v${version.version}`, Number(version.timeMs) ? clock(version.timeMs) : '', index === 0 && ['open', 'ran'].includes(version.fate) ? 'present' : version.fate === 'open' ? '' : version.fate, [version.reason, ...version.words.map(field => `${field.path}: ${field.old || 'none'} → ${field.new || 'none'}`)].filter(Boolean).join(', ')]),
   },
 };
 
@@ -266,7 +307,7 @@ function instances(all, cluster, linkTo, end) {
   return [
     h('h3', {}, count(all.length, 'instance')),
     h('ul', {}, shown.map(instance => h('li', {}, h('a', { href: linkTo(`instance:${instance.id}`) },
-      mark(instanceKind(instance)), h('b', {}, instance.id), h('span', {}, `${instanceWord(instance)} ${instance.role ?? ''}`.trim()), h('span', {}, hasProblem(instance) ? whyOf(cluster, instance) : instance.detail), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
+      mark(instanceKind(instance)), h('b', {}, instance.id), h('span', {}, `${instance.isDown ? '' : instanceWord(instance)} ${instance.role ?? ''}`.trim()), h('span', { 'data-why': instance.id }), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
     all.length > shown.length ? h('p', { class: 'note' }, `${count(all.length - shown.length, 'more', 'more')}: search for them among the nodes.`) : '',
   ].filter(Boolean);
 }

@@ -1,5 +1,7 @@
 // Maps states to their display: a kind, which decides shape and color, and a label.
 
+import { downtimeOf } from './alerts.js';
+
 const INSTANCE = {
   healthy: 'good', done: 'good', scheduled: 'good', stopped: 'idle',
   pending: 'busy', fetching: 'busy', preparing: 'busy', starting: 'busy',
@@ -11,19 +13,19 @@ const NODE = { ready: 'good', draining: 'busy', maintenance: 'idle', unreachable
 
 const JOB = { running: 'busy', cancelling: 'busy', waiting: 'unknown', halted: 'bad', failed: 'bad', done: 'good', cancelled: 'idle' };
 
-const RANK = { bad: 0, unknown: 1, busy: 2, idle: 3, good: 4 };
+export const RANK = { bad: 0, unknown: 1, busy: 2, idle: 3, good: 4 };
 
 export const word = state => state.replaceAll('_', ' ');
 
 // Between scheduled runs, an instance has the status of its last run.
 const hasFailed = ({ state, runs }) => state === 'scheduled' && Boolean(runs?.[0]?.failure);
 
-export const instanceKind = instance => (hasFailed(instance) ? 'bad' : INSTANCE[instance.state] ?? 'unknown');
+export const instanceKind = instance => (instance.isDown || hasFailed(instance) ? 'bad' : INSTANCE[instance.state] ?? 'unknown');
 
-export const instanceWord = instance => (hasFailed(instance) ? 'last run failed' : word(instance.state));
+export const instanceWord = instance => (hasFailed(instance) ? 'last run failed' : word(instance.isDown ? 'down' : instance.state));
 
 // Returns why an instance has a problem. For an instance without a node, the leader gives the reason.
-export const whyOf = (cluster, instance) => (hasFailed(instance) ? instance.runs[0].failure : instance.detail) || cluster.reasons.answer?.get(instance.id) || instance.missing || instance.reason;
+export const whyOf = (cluster, instance) => (instance.isDown && downtimeOf(cluster, instance)) || (hasFailed(instance) ? instance.runs[0].failure : instance.detail) || cluster.reasons.answer?.get(instance.id) || instance.missing || instance.reason;
 
 export const nodeKind = node => (node.drained || (node.cordoned && node.state === 'ready') ? 'idle' : NODE[node.state] ?? 'busy');
 
@@ -44,9 +46,6 @@ export const isHealthy = instance => instanceKind(instance) === 'good';
 
 // Returns the role of an instance that has replicas.
 export const roleOf = instance => (instance.role === 'primary' ? ' primary' : '');
-
-// Returns the cluster's alert about an object.
-export const noticeOn = (cluster, subject) => (cluster.status?.needs ?? []).filter(need => need.subject === subject).map(need => need.text).join(' ');
 
 // An instance that waits for a node counts as a problem. One that is starting or was stopped on purpose does not.
 export const hasProblem = instance => ['bad', 'unknown'].includes(instanceKind(instance)) || (instance.state === 'pending' && !instance.node);

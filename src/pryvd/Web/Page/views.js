@@ -1,19 +1,21 @@
 // The list views and their rows. Every row has five cells: icon or time, name, state, text, and a last column. Some also show resource usage.
 
 import { newComponent } from './actions.js';
+import { alertKind, detailsOf, idOf, nameOf, periodOf } from './alerts.js';
 import { clock, count, h, line, mark, since } from './dom.js';
 import { usageOfInstances, usageOfNode, within } from './figures.js';
 import { logForm, logRows } from './logs.js';
 import {
-  changeOf, componentKind, componentWord, instanceKind, instanceWord, isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeWord, noticeOn, obstacleOf, person, readable, roleOf, updateOf, whyOf, word, worstFirst,
+  changeOf, componentKind, componentWord, instanceKind, instanceWord, isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeWord, obstacleOf, person, RANK, readable, roleOf, updateOf, whyOf, word, worstFirst,
 } from './states.js';
 
-const MAX_NAMED = 4;
+const MAX_NAMED = 16;
+const MAX_LISTED_NODES = 5;
 const MAX_MARKS = 30;
 const MAX_PROBLEMS = 12;
 
-// Kinds of alerts that say more about an object than its state does.
-const OF_THEIR_OWN = ['backup', 'standby', 'certificate', 'reboot', 'machine'];
+// A dead node may have many instances, which must not hide the alerts.
+const MAX_DOWN = 5;
 
 const OF_NODE = ['CPU', 'Memory', 'Disk', 'Network'];
 
@@ -50,12 +52,12 @@ export function draw(row) {
     cell('b', row.name),
     cell('c', row.state),
     ...usageCell(row.usage),
-    cell('d', ...(row.instances ? drawInstances(row.instances) : [row.line === undefined ? row.text : document.createTextNode(line(row.line))])),
+    cell('d', ...(row.instances ? drawInstances(row.instances) : [row.line === undefined ? row.text : document.createTextNode(line(row.line))]), ...(row.details ?? []).map(text => h('small', {}, text))),
     cell('e', row.end),
   ];
 }
 
-// Instances with problems are shown by name, and the others only by their icon.
+// On a node with many instances, only those with problems are shown by name, and the others by their icon.
 function drawInstances(instances) {
   const sorted = [...instances].sort(worstFirst);
   const named = sorted.slice(0, sorted.length <= MAX_NAMED ? MAX_NAMED : sorted.slice(0, MAX_NAMED).filter(one => !isHealthy(one)).length);
@@ -71,7 +73,7 @@ function drawInstances(instances) {
 function nodeRows(cluster, search, isSearch) {
   const roles = new Map(cluster.status?.members?.map(member => [member.name, member.leader ? 'leader' : member.role]));
   const places = Map.groupBy([...cluster.nodes.values()].sort(byName), node => node.datacenter);
-  const rows = [...problems(cluster, search, isSearch), ...underWay(cluster, search), ...firstSteps(cluster, isSearch)];
+  const rows = [...problems(cluster, search, isSearch), ...underWay(cluster, search), ...ended(cluster, search), ...firstSteps(cluster, isSearch)];
   for (const [place, nodes] of [...places].sort(([one], [other]) => one.localeCompare(other))) {
     const shown = nodes.flatMap(node => nodeRow(cluster, node, roles.get(node.name) ?? '', search) ?? []);
     if (shown.length > 0) {
@@ -96,40 +98,46 @@ function nodeRow(cluster, node, role, search) {
   const isWhole = search([node.name, nodeWord(node), role, node.datacenter, node.group, node.address, node.version, ...node.duties, ...tags].join(' '));
   const found = isWhole ? instances : instances.filter(instance => search(`${instance.id} ${instanceWord(instance)}`));
   return isWhole || found.length > 0
-    ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(cluster.present.answer?.get(`node/${node.name}`)), instances: found, end: found.length > MAX_NAMED ? found.length : '' }
+    ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(node.state === 'dead' ? undefined : cluster.present.answer?.get(`node/${node.name}`)), instances: found, end: found.length > MAX_NAMED ? found.length : '' }
     : undefined;
 }
 
-// The problems, which are shown first.
+// Instances that are down come first. The alerts follow, the worst first, with the problems that are too new to have an alert.
 function problems(cluster, search, isSearch) {
+  const alerts = (cluster.status?.quorum ? cluster.status.needs : []).filter(alert => alert.code !== 'job_running');
+  const subjects = new Set(alerts.filter(alert => ['node', 'instance', 'run'].includes(alert.kind)).map(alert => alert.subject));
   const instances = [...cluster.components.values()].flatMap(component => component.instances).filter(hasProblem).sort(worstFirst);
-  const nodes = [...cluster.nodes.values()].filter(node => ['bad', 'unknown'].includes(nodeKind(node)));
-  const standing = [...cluster.components.values()].filter(component => ['bad', 'unknown'].includes(updateOf(component).kind));
-  const named = [...nodes.map(node => node.name), ...instances.map(instance => instance.id), ...standing.map(component => `The update of ${component.name}`), 'Job'];
-  const things = [
-    ...nodes.map(node => ({ key: `!node:${node.name}`, open: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: nodeWord(node), text: noticeOn(cluster, `node/${node.name}`) || count(cluster.instancesOf.get(node.name)?.length ?? 0, 'instance'), end: node.datacenter })),
-    ...standing.map(component => ({ key: `!component:${component.name}`, open: `component:${component.name}`, kind: updateOf(component).kind, name: component.name, state: `update ${updateOf(component).state}`, text: updateOf(component).detail, end: `v${component.version}` })),
-    ...cluster.jobs.filter(job => ['waiting', 'halted'].includes(job.state))
-      .map(job => ({ ...jobRow(job), key: `!job:${job.id}`, open: `job:${job.id}` })),
-    ...instances.map(instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instanceKind(instance), name: instance.id, state: instanceWord(instance), text: whyOf(cluster, instance), end: instance.node || 'no node' })),
-  ];
-  // Skips alerts about objects that already have a row.
-  const notices = (cluster.status?.quorum ? cluster.status.needs : []).map(noticeRow).filter(row => !(things.some(thing => thing.open === row.open) && !OF_THEIR_OWN.includes(row.state)) && !named.some(name => row.text.startsWith(`${name} `)));
-  const rows = [...things, ...notices].filter(row => search(`${row.name} ${row.state} ${row.text} ${row.end}`));
-  const most = isSearch ? rows.length : MAX_PROBLEMS;
-  return rows.length === 0 ? [] : [
-    { key: 'trouble', title: 'Alerts', text: rows.length > most ? `${most} of ${rows.length}; choose a state above to see the others` : '' },
-    ...rows.slice(0, most),
+  const instanceRow = instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instanceKind(instance), name: instance.id, state: instanceWord(instance), text: whyOf(cluster, instance), end: instance.node || 'no node' });
+  const fits = row => search(`${row.name} ${row.state} ${row.text} ${row.end}`);
+  const down = instances.filter(instance => instance.isDown).sort((one, other) => (one.home === 'anywhere') - (other.home === 'anywhere')).map(instanceRow).filter(fits);
+  const others = [
+    ...alerts.map(alertRow),
+    ...[...cluster.nodes.values()].filter(node => ['bad', 'unknown'].includes(nodeKind(node)) && !subjects.has(`node/${node.name}`))
+      .map(node => ({ key: `!node:${node.name}`, open: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: nodeWord(node), text: count(cluster.instancesOf.get(node.name)?.length ?? 0, 'instance'), end: node.datacenter })),
+    ...instances.filter(instance => !instance.isDown && !subjects.has(`instance/${instance.id}`)).map(instanceRow),
+  ].filter(fits).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
+  const rows = isSearch ? [...down, ...others] : [...down.slice(0, MAX_DOWN), ...others].slice(0, MAX_PROBLEMS);
+  const total = down.length + others.length;
+  return total === 0 ? [] : [
+    { key: 'trouble', title: 'Alerts', text: total > rows.length ? `${rows.length} of ${total}; choose a state above or search to see the others` : '' },
+    ...rows,
   ];
 }
 
-// A click opens the affected object, if it has a panel.
-function noticeRow({ kind, subject, text, outage, passing }, index) {
-  const [type, ...name] = subject.split('/');
+// A click opens the affected object if it has a panel. A loss opens its own panel, where it can be acknowledged.
+function alertRow(alert, index) {
+  const [type] = alert.subject.split('/');
   return {
-    key: `notice:${index}`, open: ['node', 'component', 'instance', 'job'].includes(type) ? `${type}:${name.join('/')}` : undefined,
-    kind: outage ? 'bad' : passing ? 'idle' : 'unknown', name: name.join('/') || 'notice', state: kind, text, end: '',
+    key: `alert:${index}`, open: !alert.loss && ['node', 'component', 'instance', 'job'].includes(type) ? `${type}:${nameOf(alert)}` : `notice:${idOf(alert)}`,
+    kind: alertKind(alert), name: nameOf(alert) || 'more', state: word(alert.code), text: alert.text, details: detailsOf(alert), end: '',
   };
+}
+
+function ended(cluster, search) {
+  const rows = (cluster.status?.ended ?? [])
+    .map(alert => ({ key: `notice:${idOf(alert)}`, kind: 'idle', name: nameOf(alert), state: word(alert.code), text: periodOf(alert), end: '' }))
+    .filter(row => search(`${row.name} ${row.state} ${row.text}`));
+  return rows.length === 0 ? [] : [{ key: 'ended', title: 'Ended recently', text: '' }, ...rows];
 }
 
 // Only the leader knows why instances have no node.
@@ -172,7 +180,8 @@ const tally = (items, kindOf, wordOf) => [...Map.groupBy(items, wordOf)].sort(([
   .map(([state, those]) => h('button', { 'data-search': state, title: `Show what is ${state}` }, mark(kindOf(those[0])), `${those.length.toLocaleString('en')} ${state}`));
 
 function componentRows(cluster, search) {
-  return [...cluster.components.values()].sort(byName).map(component => ({
+  const isBad = component => componentKind(component) === 'bad';
+  return [...cluster.components.values()].sort((one, other) => isBad(other) - isBad(one) || byName(one, other)).map(component => ({
     key: `component:${component.name}`,
     kind: componentKind(component),
     name: component.name,
@@ -185,11 +194,16 @@ function componentRows(cluster, search) {
 
 function remarkOf(cluster, component) {
   const update = updateOf(component).text;
-  return (update ? [update, obstacleOf(component)].filter(Boolean)
-    : component.instances.filter(instance => hasProblem(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(instance, whyOf(cluster, instance)))).join(', ');
+  const remarks = component.instances.filter(instance => hasProblem(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(instance, whyOf(cluster, instance)));
+  return (update && !component.instances.some(instance => instance.isDown) ? [update, obstacleOf(component)].filter(Boolean) : remarks).join(', ') || nodesOf(component);
 }
 
-const remarkOn = (instance, why) => `${instance.id}${isHealthy(instance) ? ' is' : ` ${instanceWord(instance)}`}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`;
+function nodesOf(component) {
+  const nodes = [...new Set(component.instances.map(instance => instance.node).filter(Boolean))].sort();
+  return nodes.length === 0 ? '' : `on ${nodes.length > MAX_LISTED_NODES ? count(nodes.length, 'node') : nodes.join(', ')}`;
+}
+
+const remarkOn = (instance, why) => (instance.isDown ? `${instance.id} is ${why}` : `${instance.id}${isHealthy(instance) ? ' is' : ` ${instanceWord(instance)}`}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`);
 
 // Lists all instances that have users; with a search, the users whose name starts with the text.
 function userRows(cluster, search, isSearch) {
