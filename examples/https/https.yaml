@@ -44,16 +44,16 @@ files:
   # The previous certificate is served for names that could not be included in the current one.
   - path: previous.pem
     template: '{% if var contains "https.previous.pem" %}{{ var["https.previous.pem"] }}{% endif %}'
-    on_change: { signal: SIGHUP }
+    on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
   # The certificate and its key are stored in one variable, so they always change together.
   - path: https.pem
-    on_change: { signal: SIGHUP }
+    on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
     template: '{% if var contains "https.pem" %}{{ var.https.pem }}{% endif %}'
   - path: away.html    # shown when no instance answers in time; to replace it: pryvd var set https.away=@away.html
     mode: 0644
     template: '{% if var contains "https.away" %}{{ var.https.away }}{% else %}<!doctype html><meta http-equiv="refresh" content="5"><title>Back soon</title><p>This site is away for a moment. The page tries again by itself.{% endif %}'
   - path: nginx.conf
-    on_change: { signal: SIGHUP }
+    on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
     template: |
       daemon off;
       pid nginx.pid;

@@ -6,7 +6,7 @@ command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf
 user: www-data
 files:
   - path: nginx.conf
-    on_change: { signal: SIGHUP }
+    on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
     template: |
       daemon off;
       pid nginx.pid;

@@ -105,12 +105,12 @@ internal static class MachineNotices
             NodeWarningKind.StandbyOutdated => new Notice(
                 AlertCode.StandbyOutdated,
                 $"instance/{warning.Subject}",
-                $"The standby of {warning.Subject} on {node} is out of date; 'pryvd component explain {warning.Subject}' shows why."
+                $"The standby of {warning.Subject} on {node} is out of date{CauseOf(warning)}"
             ),
             NodeWarningKind.StandbyMissing => new Notice(
                 AlertCode.StandbyMissing,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} has no standby, because no copy to {node} has succeeded. It cannot fail over; 'pryvd component explain {warning.Subject}' shows why."
+                $"{warning.Subject} has no standby, because no copy to {node} has succeeded{CauseOf(warning)}"
             ),
             NodeWarningKind.FrequentCrashes => new Notice(
                 AlertCode.FrequentCrashes,
@@ -137,6 +137,11 @@ internal static class MachineNotices
             ),
             _ => null,
         };
+
+    private static string CauseOf(NodeWarning warning) =>
+        warning.Detail.Length > 0
+            ? $": {Sentence.WithPeriod(warning.Detail)}"
+            : $"; 'pryvd component explain {warning.Subject}' shows why.";
 
     /// <summary>
     /// Builds the alert for an expiring HTTPS certificate. The text omits the node name, so that proxies sharing a certificate

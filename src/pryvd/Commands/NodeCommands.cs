@@ -144,7 +144,7 @@ internal static class NodeCommands
 
     private static NodeWarning? ReadWarning(NodeWarningRecord record) =>
         Model.Components.ComponentEnumNames.TryParse<NodeWarningKind>(record.Kind, out var kind)
-            ? new NodeWarning(kind, record.Subject, record.ExpiresMs)
+            ? new NodeWarning(kind, record.Subject, record.ExpiresMs) { Detail = record.Detail }
             : null;
 
     private static Commissioned Merge(Commissioned before, CommissionNode command) =>

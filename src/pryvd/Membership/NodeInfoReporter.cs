@@ -203,6 +203,7 @@ internal sealed class NodeInfoReporter(
                 Kind = Model.Components.ComponentEnumNames.WordOf(warning.Kind),
                 Subject = warning.Subject,
                 ExpiresMs = warning.ExpiresMs,
+                Detail = warning.Detail,
             })
         );
         return report;

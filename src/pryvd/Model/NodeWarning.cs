@@ -10,6 +10,11 @@ public sealed record NodeWarning(NodeWarningKind Kind, string Subject = "", long
 {
     public const int MaxSubjectLength = 256;
 
+    public const int MaxDetailLength = 500;
+
+    /// <summary>The cause, for operators. May be empty.</summary>
+    public string Detail { get; init; } = "";
+
     public DateTimeOffset Expires =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ExpiresMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }
@@ -96,7 +101,13 @@ public sealed class NodeWarnings : IReadOnlyCollection<NodeWarning>, IEquatable<
     public static NodeWarnings From(IEnumerable<NodeWarning> warnings)
     {
         var all = warnings
-            .Select(warning => warning with { Subject = Clip.To(warning.Subject, NodeWarning.MaxSubjectLength) })
+            .Select(warning =>
+                warning with
+                {
+                    Subject = Clip.To(warning.Subject, NodeWarning.MaxSubjectLength),
+                    Detail = Clip.To(warning.Detail, NodeWarning.MaxDetailLength),
+                }
+            )
             .OrderBy(warning => warning.Kind)
             .ToList();
         if (all.Count <= MaxCount)

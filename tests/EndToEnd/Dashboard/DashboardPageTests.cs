@@ -66,7 +66,9 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await ShowsAsync(page, "History");
             Assert.Equal("n2", await ReadAsync(page, "document.querySelector('#panel h2').textContent"));
             await page.Keyboard.PressAsync("Escape");
-            Assert.Equal("true", await ReadAsync(page, "document.getElementById('panel').hidden"));
+            await Until.Holds("the panel closes", async () =>
+                await ReadAsync(page, "document.getElementById('panel').hidden") == "true"
+            );
 
             await page.FocusAsync("nav a");
             await page.Keyboard.PressAsync("Tab");

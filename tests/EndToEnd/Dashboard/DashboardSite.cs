@@ -39,21 +39,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
             return;
         }
 
-        // Name resolution is disabled, so that the browser can only reach this machine.
-        var browser = Puppeteer.LaunchAsync(
-            new LaunchOptions
-            {
-                ExecutablePath = BrowserFactAttribute.Browser,
-                Args =
-                [
-                    "--no-sandbox",
-                    "--disable-gpu",
-                    "--disable-dev-shm-usage",
-                    "--ignore-certificate-errors",
-                    "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\"",
-                ],
-            }
-        );
+        var browser = LaunchAsync();
         var (guarded, open) = (FreePort(), FreePort());
         _nodes.Add();
         await Task.WhenAll(
@@ -86,6 +72,23 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         await (_browser?.DisposeAsync() ?? default);
         _nodes.Dispose();
     }
+
+    /// <summary>Name resolution is disabled, so that the browser can only reach this machine.</summary>
+    public static Task<IBrowser> LaunchAsync() =>
+        Puppeteer.LaunchAsync(
+            new LaunchOptions
+            {
+                ExecutablePath = BrowserFactAttribute.Browser,
+                Args =
+                [
+                    "--no-sandbox",
+                    "--disable-gpu",
+                    "--disable-dev-shm-usage",
+                    "--ignore-certificate-errors",
+                    "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\"",
+                ],
+            }
+        );
 
     /// <summary>Opens a new tab.</summary>
     public Task<IPage> OpenAsync() => _browser!.NewPageAsync();
@@ -137,7 +140,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
-    private static string FreePort()
+    public static string FreePort()
     {
         using var free = new TcpListener(IPAddress.Loopback, 0);
         free.Start();

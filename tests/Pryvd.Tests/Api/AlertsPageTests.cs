@@ -34,7 +34,9 @@ public sealed partial class AlertsPageTests
     public void Alert_codes_are_unique() => Assert.Distinct(AlertCode.All.Select(code => code.Name));
 
     private static string CommandOf(AlertCode code) =>
-        code.Command.Replace("{name}", "NAME", StringComparison.Ordinal).Replace("{component}", "NAME", StringComparison.Ordinal);
+        code
+            .Command.Replace("{name}", code.Kind == NoticeKind.Job ? "12" : "NAME", StringComparison.Ordinal)
+            .Replace("{component}", "NAME", StringComparison.Ordinal);
 
     [GeneratedRegex(@"(?<=<!-- alerts -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Table();

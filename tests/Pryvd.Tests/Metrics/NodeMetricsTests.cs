@@ -50,6 +50,25 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
     }
 
     [Fact]
+    public async Task An_alert_is_a_series_with_its_severity_and_next_command()
+    {
+        const string key = "pryvd.discovery.hosts";
+        await web.Node.Vars.SetVarsAsync(TestCalls.Set("cluster", key, """{"file": "/no/such/file"}"""), TestCalls.WithDeadline);
+
+        await Within.UntilAsync(async () =>
+            (await web.Port.GetStringAsync("metrics")).Contains(
+                "code=\"discovery_failed\",subject=\"source/hosts\",severity=\"warning\","
+                    + $"effect=\"New machines are not discovered.\",command=\"pryvd var get {key}\"}} 1\n",
+                StringComparison.Ordinal
+            )
+        );
+        await web.Node.Vars.DeleteVarAsync(new() { Scope = "cluster", Key = key }, TestCalls.WithDeadline);
+        await Within.UntilAsync(async () =>
+            !(await web.Port.GetStringAsync("metrics")).Contains("discovery_failed", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public async Task A_node_in_no_cluster_says_so()
     {
         await using var alone = await TestNode.StartAsync("n9");

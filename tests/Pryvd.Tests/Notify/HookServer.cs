@@ -33,6 +33,8 @@ internal sealed class HookServer : IDisposable
         }
     }
 
+    public string? LastUserAgent { get; private set; }
+
     public (int Status, string Text) Answer { get; set; } = (200, "ok");
 
     /// <summary>Called with the body of each request, before the response is sent.</summary>
@@ -58,6 +60,7 @@ internal sealed class HookServer : IDisposable
         while (_listener.IsListening)
         {
             var call = await _listener.GetContextAsync();
+            LastUserAgent = call.Request.UserAgent;
             using var reader = new StreamReader(call.Request.InputStream);
             var body = await reader.ReadToEndAsync();
             lock (_requests)

@@ -30,6 +30,8 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     [InlineData("""{"slack": "URL/hook"}""", "text", "*[demo] Test*")]
     [InlineData("""{"discord": "URL/hook"}""", "content", "**[demo] Test**")]
     [InlineData("""{"teams": "URL/hook"}""", "attachments", "AdaptiveCard")]
+    [InlineData("""{"teams": "URL/hook"}""", "attachments", "adaptive-card.json")]
+    [InlineData("""{"http": "URL/hook"}""", "severity", "info")]
     [InlineData("""{"http": "URL/hook"}""", "title", "[demo] Test")]
     [InlineData("""{"http": "URL/hook", "body": {"msg": "${title} \"now\"", "level": 3}}""", "msg", "[demo] Test \"now\"")]
     public async Task Each_service_gets_its_own_format(string setting, string field, string expected)
@@ -38,6 +40,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         var reply = await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "form" }, TestCalls.WithDeadline);
 
         Assert.Equal((true, "127.0.0.1 answered 200 OK: ok"), (reply.Delivered, reply.Answer));
+        Assert.Equal("pryvd", _web.LastUserAgent);
         using var body = JsonDocument.Parse(Assert.Single(_web.Requests).Body);
         Assert.Contains(expected, body.RootElement.GetProperty(field).ToString(), StringComparison.Ordinal);
     }

@@ -68,8 +68,20 @@ internal static class HostWarnings
 
         foreach (var instance in context is null ? [] : StaleStandbys(session, context))
         {
-            yield return new NodeWarning(NodeWarningKind.StandbyOutdated, $"{instance}");
+            yield return WithError(session, NodeWarningKind.StandbyOutdated, instance, context!.Standbys.Find(instance)?.Error ?? "");
         }
+    }
+
+    /// <summary>
+    /// Keeps the recorded warning if only the numbers in the error have changed, because each change is written to the log.
+    /// </summary>
+    private static NodeWarning WithError(ClusterSession session, NodeWarningKind kind, InstanceId instance, string error)
+    {
+        var warning = new NodeWarning(kind, $"{instance}") { Detail = Clip.To(error, NodeWarning.MaxDetailLength) };
+        var recorded = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Warnings ?? [];
+        return recorded.FirstOrDefault(old => WithoutNumbers(old) == WithoutNumbers(warning), warning);
+
+        static NodeWarning WithoutNumbers(NodeWarning item) => item with { Detail = string.Concat(item.Detail.Where(char.IsLetter)) };
     }
 
     /// <summary>
@@ -89,7 +101,7 @@ internal static class HostWarnings
                 state.Running.StatusOf(assignment!) is { } status
                 && session.Time.NowMs - state.PastMs(status.SinceMs) > FirstRoundGrace.TotalMilliseconds
             orderby standby.Key
-            select new NodeWarning(NodeWarningKind.StandbyMissing, $"{standby.Key}");
+            select WithError(session, NodeWarningKind.StandbyMissing, standby.Key, standby.Value.Error);
     }
 
     /// <summary>

@@ -84,10 +84,14 @@ public static class NodeRow
         new CanonicalJson()
             .Text("kind", ComponentEnumNames.WordOf(warning.Kind))
             .OptionalText("subject", warning.Subject)
-            .OptionalNumber("expires_ms", warning.ExpiresMs);
+            .OptionalNumber("expires_ms", warning.ExpiresMs)
+            .OptionalText("detail", warning.Detail);
 
     private static NodeWarning ReadWarning(RowReader row) =>
-        new(row.Choice<NodeWarningKind>("kind"), row.OptionalText("subject"), row.OptionalNumber("expires_ms"));
+        new(row.Choice<NodeWarningKind>("kind"), row.OptionalText("subject"), row.OptionalNumber("expires_ms"))
+        {
+            Detail = row.OptionalText("detail"),
+        };
 
     private static CanonicalJson Write(Certificate certificate) =>
         new CanonicalJson()
