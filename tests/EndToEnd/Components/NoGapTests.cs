@@ -139,7 +139,8 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
         await File.WriteAllTextAsync(both, await File.ReadAllTextAsync(certificate) + await File.ReadAllTextAsync(key));
         var proxy = (await File.ReadAllTextAsync(ExampleTests.Example("https")))
             .Split("\n---\n")[0]
-            .Replace("http: 80, https: 443", "http: 18480, https: 18443", StringComparison.Ordinal)
+            .Replace("node: 80,", "node: 18480,", StringComparison.Ordinal)
+            .Replace("node: 443,", "node: 18443,", StringComparison.Ordinal)
             .Replace("listen 80 ", "listen 18480 ", StringComparison.Ordinal)
             .Replace("listen 443 ", "listen 18443 ", StringComparison.Ordinal)
             .Replace("[::]:", "[::]:19", StringComparison.Ordinal);
