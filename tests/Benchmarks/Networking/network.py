@@ -94,7 +94,7 @@ def main(folder, client, server, service, port):
     print("loading the whole table with nft: %.0f ms, %.0f ms of CPU" % timed("nft -f client.nft", "client"))
     changes = [timed(f"nft -f {name}.nft", "client") for name in ("change", "undo") * 10]
     print("one change with nft: %.1f ms, %.1f ms of CPU" % tuple(map(statistics.median, zip(*changes))))
-    checks = [timed("nft list tables", "client") for _ in range(5)]
+    checks = [timed("nft --check 'add element inet pryvd restricted { 0.0.0.0 }'", "client") for _ in range(5)]
     print("checking that the table exists: %.1f ms, %.1f ms of CPU" % tuple(map(statistics.median, zip(*checks))), flush=True)
     python("client", "measure", "direct, with the table", PUBLIC["server"], DIRECT_PORT).wait()
     python("client", "measure", f"private network ({'kernel' if in_kernel else 'wireguard-go'})", service, 80).wait()

@@ -1,3 +1,4 @@
+using System.Net;
 using EndToEnd.Harness;
 using Xunit.Abstractions;
 
@@ -120,6 +121,15 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         );
         (await Nodes[0].Cli("network", "enable", "--mtu", "1200")).Ok();
 
+        Lab.Network.Readdress(1, "10.77.0.12/24");
+        await Until.Holds(
+            "the tunnel of n3 follows the new address of n2",
+            () => Task.FromResult(Lab.Run(2, "wg", "show", "pryvd0", "endpoints").Contains("10.77.0.12:", StringComparison.Ordinal)),
+            Timeout,
+            Poll
+        );
+        await Until.Holds("n1 reaches n2 again", () => Task.FromResult(Reaches(0, byNode["n2"])), Timeout, Poll);
+
         Nodes[2].Kill();
         (await Nodes[0].Cli("node", "decommission", "n3", "--yes", "--accept-loss")).Ok();
         await WaitForOutputAsync("1", () => Task.FromResult(Lab.Run(0, "sh", "-c", "wg show pryvd0 peers | wc -l")));
@@ -127,7 +137,7 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
 
     private async Task JoinAsync(int host)
     {
-        var node = Nodes.Add(habitat: Lab.HabitatOf(host));
+        var node = Nodes.Add(habitat: Lab.HabitatOf(host) with { Bound = new IPEndPoint(IPAddress.Any, PeerPort) });
         await node.StartAsync();
         (await node.JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0], "--role", "observer"))).Ok();
     }

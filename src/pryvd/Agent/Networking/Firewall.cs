@@ -34,8 +34,9 @@ internal sealed class Firewall(NetworkTools tools)
     {
         if (Stopwatch.GetElapsedTime(_lastListing.At) < _lastListing.Duration * ListingBudget)
         {
-            var (tables, _) = await tools.TryAsync(["nft", "list", "tables"], cancel);
-            return tables.Split('\n').Contains($"table {Ruleset.Table}");
+            // Every list command reads all elements, even 'list tables'. A dry run of a change does not.
+            var trial = $"add element {Ruleset.Table} {Ruleset.Restricted} {{ 0.0.0.0 }}";
+            return (await tools.TryAsync(["nft", "--check", trial], cancel)).Error is null;
         }
 
         var startedAt = Stopwatch.GetTimestamp();
