@@ -44,7 +44,7 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
         var components = state.Running.Components;
         foreach (
             var component in names.Count == 0
-                ? components.Values
+                ? components.Values.Where(item => item.Spec.Owner.Length == 0)
                 : names.Select(components.GetValueOrDefault).OfType<Model.Components.Component>()
         )
         {

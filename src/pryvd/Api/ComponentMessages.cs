@@ -29,7 +29,7 @@ internal static class ComponentMessages
             Stopped = component.Stopped,
             Deleting = component.Deleting,
             SpecJson = component.SpecJson,
-            Instances = { InstancesOf(state, component) },
+            Instances = { state.Running.WithDerived(component).SelectMany(item => InstancesOf(state, item)) },
             ChangedIndex = component.Changed.Value,
             Update = UpdateOf(state, component),
         };
@@ -44,7 +44,9 @@ internal static class ComponentMessages
 
     private static Pryv.V1.ComponentUpdate? UpdateOf(ClusterState state, Component component)
     {
-        var story = UpdateProgress.From(state, component);
+        // The update of a component continues in its derived components.
+        var stories = state.Running.WithDerived(component).Select(item => UpdateProgress.From(state, item)).ToList();
+        var story = stories.Find(item => item.Phase is not (UpdatePhase.None or UpdatePhase.RolledBack)) ?? stories[0];
         return story == UpdateProgress.None
             ? null
             : new Pryv.V1.ComponentUpdate

@@ -25,18 +25,15 @@ internal sealed class ComponentParts(NodeHost host)
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
         var assignments = state
-            .Running.Assignments.ForComponent(component.Name)
+            .Running.WithDerived(state.Running.Components[component.Name])
+            .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
             .Where(assignment => assignment.Spec.Parts.Count > 0)
             .ToDictionary(assignment => assignment.Instance.ToString());
-        var nodes = isStale
-            ? []
-            : assignments
-                .Values.Select(assignment => assignment.Node)
-                .Distinct()
-                .Select(node => state.Nodes.Find(node))
-                .OfType<Node>()
-                .Where(node => node is { IsUnresponsive: false, IsRemoved: false });
-        var reported = (await Task.WhenAll(nodes.Select(node => QueryNodeAsync(node, component.Name, cancel))))
+        var queries = assignments
+            .Values.Select(assignment => (Node: state.Nodes.Find(assignment.Node), assignment.Instance.Component))
+            .Where(query => !isStale && query.Node is { IsUnresponsive: false, IsRemoved: false })
+            .DistinctBy(query => (query.Node!.Id, query.Component));
+        var reported = (await Task.WhenAll(queries.Select(query => QueryNodeAsync(query.Node!, query.Component, cancel))))
             .SelectMany(reply => reply.Parts)
             .DistinctBy(part => part.Id)
             .ToDictionary(part => part.Id);

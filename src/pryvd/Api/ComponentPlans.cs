@@ -8,6 +8,7 @@ using Pryvd.Planning;
 using Pryvd.Rpc;
 using Component = Pryvd.Model.Components.Component;
 using SpecJson = Pryvd.Model.Components.SpecJson;
+using SpreadParts = Pryvd.Model.Components.SpreadParts;
 
 namespace Pryvd.Api;
 
@@ -100,7 +101,12 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     private static PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input)
     {
         var specs = ComponentRequests.Specs(input.State, request.Files, request.Former);
-        var desired = input with { State = specs.Aggregate(input.State, With) };
+        if (specs.Select(spec => DerivedComponents.FindObstacle(input.State, spec)).FirstOrDefault(text => text is not null) is { } obstacle)
+        {
+            throw Errors.Conflict(obstacle);
+        }
+
+        var desired = input with { State = specs.Aggregate(input.State, WithDerived) };
         var plan = Planner.Plan(desired);
         var reply = new PlanComponentsReply
         {
@@ -250,6 +256,19 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         }
 
         return shown;
+    }
+
+    /// <summary>Returns the state as it would be once the derived components have followed the spec.</summary>
+    private static ClusterState WithDerived(ClusterState state, Model.Components.ComponentSpec spec)
+    {
+        var components = state.Running.Components;
+        var derived = SpreadParts.Derive(spec).ToList();
+        foreach (var surplus in SpreadParts.DerivedFrom(state.Running, spec.Name).Where(old => !derived.Exists(item => item.Name == old.Name)))
+        {
+            components = components.SetItem(surplus.Name, surplus with { Deleting = true });
+        }
+
+        return derived.Prepend(spec).Aggregate(state with { Running = state.Running with { Components = components } }, With);
     }
 
     /// <summary>Returns the state as it would be after applying the spec. An identical spec changes nothing.</summary>

@@ -44,12 +44,21 @@ internal static class ComponentRequests
             SpecFiles.Read([.. some.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
     }
 
-    private static ComponentSpec WithComposeDefaults(ClusterState state, ComponentSpec spec) =>
-        UpdateOrders.WithComposeDefaults(
-            spec,
-            state.Running.Components.GetValueOrDefault(spec.Name)?.Spec,
-            isSupported: Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Fifth) is null
-        );
+    private static ComponentSpec WithComposeDefaults(ClusterState state, ComponentSpec spec)
+    {
+        var isSupported = Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Fifth) is null;
+        if (!isSupported)
+        {
+            // Until 0.6: nodes of 0.4 do not know the keys of the private network, which the import may have written.
+            spec = spec with
+            {
+                Parts = [.. spec.Parts.Select(part => part with { Networks = [] })],
+                Ports = [.. spec.Ports.Select(port => port with { Exposure = PortExposure.Default })],
+            };
+        }
+
+        return UpdateOrders.WithComposeDefaults(spec, state.Running.Components.GetValueOrDefault(spec.Name)?.Spec, isSupported);
+    }
 
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>

@@ -81,9 +81,9 @@ internal sealed class ComponentService(
     {
         var limit = ReplySize.Limit(request.PageSize, DefaultPageSize, MaxPageSize, "page_size");
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        var rest = view.State.Running.Components.Values.SkipWhile(item =>
-            string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0
-        );
+        var rest = view
+            .State.Running.Components.Values.Where(item => item.Spec.Owner.Length == 0)
+            .SkipWhile(item => string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0);
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
         var shown = ReplySize.TakeFitting(

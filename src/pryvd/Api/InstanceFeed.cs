@@ -6,16 +6,16 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>Streams instance changes. Several changes of one instance may be merged into one message.</summary>
-/// <param name="component">The component to watch, or empty for all.</param>
-internal sealed class InstanceFeed(string component)
-    : Feed<InstanceChange>(component.Length == 0 ? SubjectPrefix : $"{SubjectPrefix}{component}/")
+/// <param name="component">The component to watch with its derived components, or empty for all.</param>
+internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(SubjectPrefix + component)
 {
     private const string SubjectPrefix = "instance/";
 
     protected override string PositionOf(InstanceChange message) => "";
 
     protected override IEnumerable<InstanceChange> InitialItems(ReadView view) =>
-        (component.Length == 0 ? view.State.Running.Assignments.All : view.State.Running.Assignments.ForComponent(component))
+        view
+            .State.Running.Assignments.All.Where(item => IsWatched(view.State, item.Instance.Component))
             .Select(item => new InstanceChange { Instance = ComponentMessages.ToProto(view.State, item) })
             .Append(new InstanceChange { Synced = true });
 
@@ -23,7 +23,18 @@ internal sealed class InstanceFeed(string component)
         events
             .Select(item => item.Subject)
             .Distinct(StringComparer.Ordinal)
-            .Select(subject => Change(view.State, subject[SubjectPrefix.Length..]));
+            .Select(subject => subject[SubjectPrefix.Length..])
+            .Where(id => IsWatched(view.State, id.Split('/')[0]))
+            .Select(id => Change(view.State, id));
+
+    /// <summary>The record of a derived component is removed with its last instance, which is then known only by name.</summary>
+    private bool IsWatched(ClusterState state, string name) =>
+        component.Length == 0
+        || name == component
+        || (
+            name.StartsWith(SpreadParts.NameOf(component, ""), StringComparison.Ordinal)
+            && (state.Running.Components.GetValueOrDefault(name)?.Spec.Owner ?? component) == component
+        );
 
     private static InstanceChange Change(ClusterState state, string text) =>
         InstanceId.TryParse(text, out var id) && state.Running.Assignments.Find(id) is { } item

@@ -16,7 +16,7 @@ internal static class SharedHosts
             .Distinct(StringComparer.OrdinalIgnoreCase)
         let names = proposed
             .Components.Values.Where(component =>
-                !component.Deleting
+                component is { Deleting: false, Spec.Owner: "" }
                 && component.Spec.Routes.Any(route => (route.Host + route.Path).Equals(host, StringComparison.OrdinalIgnoreCase))
             )
             .Select(component => component.Spec.Name)

@@ -50,6 +50,17 @@ internal static class ComponentCommands
             return Reply.Conflict($"component {component.Name} is being deleted and can no longer be changed");
         }
 
+        if (command.HasStopped && component.Spec.Owner.Length > 0)
+        {
+            return Reply.Conflict(DerivedComponents.BelongsToOwner(component.Spec));
+        }
+
+        DerivedComponents.Change(transaction, command);
+        return Change(transaction, component, command);
+    }
+
+    public static CommandReply Change(StateTransaction transaction, Component component, ChangeComponent command)
+    {
         if (command.HasStopped && command.Stopped != component.Stopped)
         {
             if (command.Stopped && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
@@ -90,7 +101,18 @@ internal static class ComponentCommands
             return WrongVersion(component.Name, component.Version, command.IfVersion);
         }
 
-        var data = Deletions.DataPolicyOf(command);
+        if (component.Spec.Owner.Length > 0)
+        {
+            return Reply.Conflict(DerivedComponents.BelongsToOwner(component.Spec));
+        }
+
+        DerivedComponents.Delete(transaction, component.Name, except: []);
+        Delete(transaction, component, Deletions.DataPolicyOf(command));
+        return Reply.Ok([component.Version]);
+    }
+
+    public static void Delete(StateTransaction transaction, Component component, DataRetention data)
+    {
         if (!component.Deleting || (data != DataRetention.Stays && data != component.DataRetention))
         {
             component = Change(
@@ -106,7 +128,6 @@ internal static class ComponentCommands
         }
 
         Deletions.RemoveIfEmpty(transaction, component);
-        return Reply.Ok([component.Version]);
     }
 
     public static string Subject(string component) => "component/" + component;
@@ -126,6 +147,11 @@ internal static class ComponentCommands
         if (write.HasIfVersion && write.IfVersion != (old?.Version ?? 0))
         {
             return WrongVersion(write.Name, old?.Version ?? 0, write.IfVersion);
+        }
+
+        if (DerivedComponents.FindObstacle(transaction.State, spec) is { } obstacle)
+        {
+            return Reply.Conflict(obstacle);
         }
 
         var isRollback = write.Returns && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth;
@@ -267,7 +293,9 @@ internal static class ComponentCommands
             ),
         };
         transaction.AddVersion(old, item);
-        return Change(transaction, old, item, "component.put");
+        item = Change(transaction, old, item, "component.put");
+        DerivedComponents.Follow(transaction, item, isRollback);
+        return item;
     }
 
     private static Component Change(StateTransaction transaction, Component? old, Component item, string kind)

@@ -23,10 +23,11 @@ internal static class Deletions
     public static DataRetention DataPolicyOf(DeleteComponent command) =>
         ComponentEnumNames.TryParse<DataRetention>(command.Data, out var data) ? data : DataRetention.Stays;
 
-    /// <summary>Removes a component that is being deleted, together with its last assignment.</summary>
+    /// <summary>Removes a component that is being deleted, together with its last assignment or derived component.</summary>
     public static void RemoveIfEmpty(StateTransaction transaction, Component component)
     {
-        if (!component.Deleting || transaction.State.Running.Assignments.ForComponent(component.Name).Any())
+        var running = transaction.State.Running;
+        if (!component.Deleting || running.Assignments.ForComponent(component.Name).Any() || running.DerivedFrom(component.Name).Any())
         {
             return;
         }
@@ -62,6 +63,11 @@ internal static class Deletions
             var oldest = transaction.State.Running.Deleted.Values.MinBy(item => item.Deleted)!;
             transaction.Remove(Tables.DeletedComponents, oldest);
             transaction.RemoveVersions(oldest.Name);
+        }
+
+        if (transaction.State.Running.Components.GetValueOrDefault(component.Spec.Owner) is { } owner)
+        {
+            RemoveIfEmpty(transaction, owner);
         }
     }
 

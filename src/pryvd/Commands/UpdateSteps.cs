@@ -91,7 +91,8 @@ internal static class UpdateSteps
         }
 
         transaction.SetOutcome(component, VersionOutcome.Ran, "");
-        Change(transaction, component, component.Update with { Stage = UpdateStage.None }, "component.updated", reason);
+        var update = component.Update with { Stage = UpdateStage.None };
+        DerivedComponents.Follow(transaction, Change(transaction, component, update, "component.updated", reason), isRollback: false);
         return null;
     }
 
@@ -100,6 +101,13 @@ internal static class UpdateSteps
         if (!component.Update.IsTrial || transaction.State.Running.Versions.Find(component.Name, to) is not { } previous)
         {
             return $"no update of {component.Name} is being tested, or version {to} is not kept";
+        }
+
+        if (DerivedComponents.FindOwnerRollback(transaction.State.Running, component, previous) is var (owner, ownerVersion))
+        {
+            // The rollback of the owner also rolls back this component.
+            transaction.SetOutcome(component, VersionOutcome.Failed, reason);
+            (component, previous) = (owner, ownerVersion);
         }
 
         Restore(transaction, component, previous, reason);

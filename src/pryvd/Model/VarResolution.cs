@@ -32,9 +32,12 @@ public static class VarResolution
     }
 
     /// <summary>Returns the effective variable for a key. A clone falls back to the variables of its original.</summary>
-    public static ExtraVar? Find(ClusterState state, string node, string group, string component, string key) =>
-        state.Vars.Find(new VarName(VarScope.ForComponent(component), key))
-        ?? Find(state.Vars, node, group, Clones.OriginalOf(state, component), key);
+    public static ExtraVar? Find(ClusterState state, string node, string group, string component, string key)
+    {
+        component = Components.SpreadParts.OwnerOrSelf(state.Running, component);
+        return state.Vars.Find(new VarName(VarScope.ForComponent(component), key))
+            ?? Find(state.Vars, node, group, Clones.OriginalOf(state, component), key);
+    }
 
     /// <summary>Returns the effective variable for a key, or null if it is not set in any scope.</summary>
     public static ExtraVar? Find(VarTable vars, string node, string group, string component, string key) =>

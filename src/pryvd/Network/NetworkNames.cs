@@ -43,12 +43,7 @@ public static class NetworkNames
         // A container that is no part, such as that of the 'release' hook, is in the networks of all parts.
         var found = own.PartProcesses.FirstOrDefault(item => item.Name == StandIns.OwnerOf(part)).Part;
         var processes = found is null ? own.ProcessSpecs : [found];
-        var networks = processes.SelectMany(process => process.Networks).ToHashSet(StringComparer.Ordinal);
-        if (networks.Count == 0)
-        {
-            return [];
-        }
-
+        var networks = processes.SelectMany(process => NetworksOf(own, process)).ToHashSet(StringComparer.Ordinal);
         var ownHosts = processes
             .SelectMany(process => process.Container.GetValueOrDefault("extra_hosts", []))
             .Select(entry => entry.Split(':', '=')[0]);
@@ -57,13 +52,18 @@ public static class NetworkNames
             from other in state.Running.Components.Values
             where other.Name != component
             from target in other.Spec.ProcessSpecs
-            where networks.Overlaps(target.Networks)
+            where networks.Overlaps(NetworksOf(other.Spec, target))
+            orderby other.Name == own.Owner descending
             let key = other.Spec.Parts.Count > 0 ? AddressKeys.Part(other.Name, target.Name) : AddressKeys.Component(other.Name)
             from name in ShortNamesOf(target)
             where !taken.Contains(name)
             select Create(state, name, key, other.Spec)
         );
     }
+
+    /// <summary>As in compose, all programs of a project are in its default network, and so are the copies of its parts.</summary>
+    private static IEnumerable<string> NetworksOf(ComponentSpec spec, ComponentSpec process) =>
+        process.Networks.Append($"{(spec.Owner.Length > 0 ? spec.Owner : spec.Name)}_default");
 
     private static IEnumerable<NetworkName?> FurtherNames(ClusterState state, ComponentSpec spec)
     {

@@ -38,6 +38,15 @@ internal sealed class NodeSearch
                 _counts.Add(slot);
             }
         }
+
+        // The instance of a derived component's owner runs the same part.
+        foreach (var assignment in input.Running.Assignments.ForComponent(component.Spec.Owner))
+        {
+            if (pool.Find(assignment.Node) is { } slot)
+            {
+                _counts.Add(slot);
+            }
+        }
     }
 
     public SpreadCounts Counts => _counts;

@@ -181,11 +181,31 @@ internal sealed class PlanBuilder
         return true;
     }
 
+    /// <summary>
+    /// Records a wait and returns true if a new copy of a part must wait for the instance of its owner. That instance runs the
+    /// parts that the copy depends on, such as a database and its migration.
+    /// </summary>
+    private bool AwaitsOwner(ClassifiedInstance item)
+    {
+        if (item is not { Assignment: null, Component.Spec.Owner: { Length: > 0 } owner })
+        {
+            return false;
+        }
+
+        var isReady = Input.Running.Assignments.ForComponent(owner).Any(Input.Running.IsServing);
+        if (!isReady)
+        {
+            Wait(item, $"{item.Reason}; it starts when {new InstanceId(owner, 0)} is healthy");
+        }
+
+        return !isReady;
+    }
+
     /// <summary>Assigns the instance to the best node, or records why it waits.</summary>
     /// <returns>Whether the instance was assigned.</returns>
     public bool Place(ClassifiedInstance item, int? parallel)
     {
-        if (AwaitsRelease(item))
+        if (AwaitsOwner(item) || AwaitsRelease(item))
         {
             return false;
         }

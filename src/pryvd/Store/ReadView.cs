@@ -114,6 +114,7 @@ public sealed class ReadView
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
         var group = State.Nodes.FindActive(node)?.Group ?? State.Commissioned.GetValueOrDefault(node)?.Group ?? "";
+        component = Model.Components.SpreadParts.OwnerOrSelf(State.Running, component);
         var original = Model.Components.Clones.OriginalOf(State, component);
         IReadOnlyList<ExtraVar> ofClone = original == component ? [] : [.. State.Vars.InScope(VarScope.ForComponent(component))];
         return VarResolution.Resolve(State.Vars, node, group, original, ofClone);

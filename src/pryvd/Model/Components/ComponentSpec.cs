@@ -158,6 +158,12 @@ public sealed record ComponentSpec
     /// <summary>Containers find the parts of other components by name if they share one of these names.</summary>
     public IReadOnlyList<string> Networks { get; init; } = [];
 
+    /// <summary>For a part: the number of nodes that run it, including the node of its instance.</summary>
+    public int Nodes { get; init; } = 1;
+
+    /// <summary>For a derived component (<see cref="SpreadParts"/>): the component whose part it runs. Otherwise empty.</summary>
+    public string Owner { get; init; } = "";
+
     /// <summary>Additional container engine options, named as in <see cref="ContainerSettings"/>.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Container { get; init; } =
         new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);

@@ -15,6 +15,9 @@ public static class HostPattern
     public static bool IsPattern(string host) =>
         host.Contains(Ordinal, StringComparison.Ordinal) || IsPerUser(host) || host.StartsWith(Any, StringComparison.Ordinal);
 
+    /// <summary>Returns true if each name that the pattern matches leads to one particular instance.</summary>
+    public static bool IsForOneInstance(string host) => host.Contains(Ordinal, StringComparison.Ordinal) || IsPerUser(host);
+
     /// <summary>Returns true if the pattern gives each user a name, which routes to that user's instance.</summary>
     public static bool IsPerUser(string host) => host.StartsWith(User, StringComparison.Ordinal);
 

@@ -19,6 +19,7 @@ public static partial class SpecRules
             .. PortsOfParts(spec),
             .. PrivateNetworkKeys(spec),
             .. Addresses(spec),
+            .. PartsOnSeveralNodes(spec, hasVars),
             .. Placement(spec),
             .. Update(spec),
             .. Routes(spec),

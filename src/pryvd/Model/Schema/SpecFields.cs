@@ -643,7 +643,17 @@ internal static class SpecFields
                 "set by `pryvd component clone`; the file of a clone must keep it, [see clones.md](clones.md)",
                 "not a clone",
                 scope: KeyScope.Component
-            );
+            )
+            .Add(
+                "nodes",
+                Codecs.Number(1, ComponentSpec.MaxCount),
+                s => s.Nodes,
+                (s, nodes) => s with { Nodes = nodes },
+                "for a container without `data`: the number of nodes that run it, [see deploying.md](deploying.md#from-one-machine-to-three)",
+                isHotReloadable: true,
+                scope: KeyScope.Part
+            )
+            .AddStored("owner", Codecs.Word, s => s.Owner, (s, owner) => s with { Owner = owner }, isHotReloadable: true);
     }
 
     /// <summary>A scheduled component is run-once by default.</summary>

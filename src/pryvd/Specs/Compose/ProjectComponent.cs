@@ -47,7 +47,7 @@ internal sealed class ProjectComponent(
                         new ServicePart(service, services, others, component, environment).Write(
                             name,
                             new PartVolumes(service, _folders, files, environment),
-                            networks.AddressOf(service),
+                            networks,
                             ports
                         )
                     )

@@ -69,6 +69,17 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         return own;
     }
 
+    /// <summary>Returns the networks of a service that other projects can join: external ones and those with a name.</summary>
+    public IReadOnlyList<string> SharedNetworksOf(Service service) =>
+        members.Contains(service) ? [.. NamesOf(service).Select(SharedNameOf).OfType<string>().Distinct()] : [];
+
+    private string? SharedNameOf(string network)
+    {
+        var definition = networks.Child(network);
+        var isExternal = definition.IsTrue("external") || definition.Peek("external") is YamlMap;
+        return definition.Text("name") ?? definition.Child("external").Text("name") ?? (isExternal ? network : null);
+    }
+
     /// <summary>Adds notes on how the shared network differs from the compose networks.</summary>
     public void AddNotes(ComposeSection document)
     {
@@ -109,7 +120,7 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             if (definition.IsTrue("external") || definition.Peek("external") is YamlMap)
             {
                 reason =
-                    "is shared with other projects: in pryvd their containers and these parts cannot find each other by name; publish the ports that they use";
+                    "is shared with other projects: they find each other by name if all of them run in pryvd and the private network is on ('pryvd network enable')";
             }
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {

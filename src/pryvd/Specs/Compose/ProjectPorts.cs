@@ -201,6 +201,11 @@ internal sealed class ProjectPorts
             {
                 yield return ("address", Address);
             }
+            else if (Port.IsEphemeral)
+            {
+                // Without a number on the node, the private network would close the port.
+                yield return ("public", "true");
+            }
         }
     }
 }

@@ -20,8 +20,8 @@ internal sealed class ServicePart(
     /// <summary>Writes the part.</summary>
     /// <param name="project">The project name.</param>
     /// <param name="volumes">The service's converted volumes.</param>
-    /// <param name="address">The service's fixed address, or null.</param>
-    public void Write(string project, PartVolumes volumes, string? address, ProjectPorts ports)
+    /// <param name="networks">The project's networks.</param>
+    public void Write(string project, PartVolumes volumes, ProjectNetworks networks, ProjectPorts ports)
     {
         var program = new CommonSettingsWriter(service, component, environment);
         var restart = ServiceRestart.Create(service, others);
@@ -41,7 +41,12 @@ internal sealed class ServicePart(
         component.Add("run", restart.IsOnce ? "once" : null);
         After();
         Network();
-        component.Add("address", address);
+        component.Add("address", networks.AddressOf(service));
+        if (networks.SharedNetworksOf(service) is { Count: > 0 } shared)
+        {
+            component.Add("networks", shared);
+        }
+
         program.Restart(restart, _deploy, ServiceHealth.Write(service, ComposeInterpolator.ForComponent, port => ports.NameOf(service, port), component));
         ServiceResources.Write(service, _deploy, component);
         volumes.Write(component);

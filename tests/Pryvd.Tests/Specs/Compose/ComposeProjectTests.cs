@@ -162,7 +162,7 @@ public sealed class ComposeProjectTests
     [Theory]
     [InlineData(
         "ports: ['3000', '8000-8001:80-81']",
-        "ports:\n  web-3000: { part: web, port: 3000 }\n  web-80: { part: web, port: 80, node: 8000 }\n  web-81: { part: web, port: 81, node: 8001 }\n"
+        "ports:\n  web-3000: { part: web, port: 3000, public: true }\n  web-80: { part: web, port: 80, node: 8000 }\n  web-81: { part: web, port: 81, node: 8001 }\n"
     )]
     [InlineData("ports: ['53:53', '53:53/udp']", "ports:\n  web: { part: web, port: 53, node: 53, protocol: both }\n")]
     [InlineData(

@@ -1,0 +1,141 @@
+using Pryv.Internal.V1;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Component = Pryvd.Model.Components.Component;
+
+namespace Pryvd.Commands;
+
+/// <summary>
+/// Keeps the derived components (<see cref="SpreadParts"/>) in line with their owner. Every change of the owner changes them in
+/// the same transaction, and operators cannot change them on their own.
+/// </summary>
+internal static class DerivedComponents
+{
+    /// <summary>Returns the reason why a spec cannot be applied in this cluster, or null.</summary>
+    public static string? FindObstacle(ClusterState state, ComponentSpec spec)
+    {
+        var present = state.Running.Components.GetValueOrDefault(spec.Name)?.Spec;
+        if ((spec.Owner.Length > 0 ? spec : present) is { Owner.Length: > 0 } derived)
+        {
+            return BelongsToOwner(derived);
+        }
+
+        foreach (var wanted in SpreadParts.Derive(spec))
+        {
+            var part = wanted.Parts[0].Name;
+            if (IsTaken(state.Running, wanted))
+            {
+                return $"the copies of {spec.Name}/{part} need the name {wanted.Name}, which another component has; "
+                    + "rename one of them";
+            }
+
+            if (spec.Parts.Count > 1 && state.Cluster?.Network is null)
+            {
+                return $"{part} needs the private network to reach the other parts of {spec.Name} from other nodes; "
+                    + "run 'pryvd network enable' first";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Whether copies of a part reach the other parts of the component through the private network.</summary>
+    public static bool NeedsNetwork(Component component) =>
+        component is { Deleting: false, Spec.Parts.Count: > 1 } && component.Spec.Parts.Any(part => part.Nodes > 1);
+
+    public static string BelongsToOwner(ComponentSpec derived) =>
+        $"{derived.Name} runs copies of a part of {derived.Owner} and follows that component; "
+        + $"use the command on {derived.Owner}, or change 'nodes' in its file";
+
+    /// <summary>
+    /// Creates, updates and deletes the derived components. Nothing changes while a new version of the owner is on trial, so a
+    /// version reaches the other nodes only after its release steps have run and it has been healthy.
+    /// </summary>
+    public static void Follow(StateTransaction transaction, Component owner, bool isRollback)
+    {
+        if (owner.Update.IsTrial || owner.Deleting)
+        {
+            return;
+        }
+
+        var wanted = SpreadParts.Derive(owner.Spec).Where(spec => !IsTaken(transaction.State.Running, spec)).ToList();
+        foreach (var spec in wanted)
+        {
+            var old = transaction.State.Running.Components.GetValueOrDefault(spec.Name);
+            var json = SpecJson.Write(spec);
+            if (old is null || old.Deleting || old.SpecJson != json)
+            {
+                var item = ComponentCommands.PutNew(transaction, old, spec, json, isRollback);
+                transaction.Put(
+                    item with
+                    {
+                        Stopped = owner.Stopped,
+                        Update = item.Update with { IsPaused = owner.Update.IsPaused },
+                    }
+                );
+            }
+        }
+
+        Delete(transaction, owner.Name, except: [.. wanted.Select(spec => spec.Name)]);
+    }
+
+    /// <summary>Deletes derived components. No history is retained, because a rollback of the owner creates them again.</summary>
+    public static void Delete(StateTransaction transaction, string owner, IReadOnlyList<string> except)
+    {
+        foreach (var derived in Active(transaction, owner).Where(item => !except.Contains(item.Name)))
+        {
+            ComponentCommands.Delete(transaction, derived, DataRetention.Purged);
+        }
+    }
+
+    /// <summary>Applies a stop, start, pause or restart of the whole owner to its derived components.</summary>
+    public static void Change(StateTransaction transaction, ChangeComponent command)
+    {
+        foreach (var derived in Active(transaction, command.Name))
+        {
+            var forwarded = new ChangeComponent(command) { Name = derived.Name, Promote = false };
+            forwarded.Restart.Clear();
+            ComponentCommands.Change(transaction, derived, forwarded);
+        }
+    }
+
+    /// <summary>
+    /// Returns the owner and the version to which it must be rolled back because a derived component has failed. Returns null if
+    /// the owner has a newer version by now, or no version to return to.
+    /// </summary>
+    /// <param name="target">The version of the derived component that last ran.</param>
+    public static (Component Owner, ComponentVersion Previous)? FindOwnerRollback(
+        ComponentTables running,
+        Component failed,
+        ComponentVersion target
+    )
+    {
+        var working = RuntimeSpec.Fingerprint(target.Spec, withFiles: true);
+        var isSameProgram = working == RuntimeSpec.Fingerprint(failed.Spec, withFiles: true);
+        if (isSameProgram || running.Components.GetValueOrDefault(failed.Spec.Owner) is not { Update.IsTrial: false } owner)
+        {
+            return null;
+        }
+
+        var previous = running
+            .Versions.ForComponent(owner.Name)
+            .Where(version => version.Fate != VersionOutcome.Failed && HasWorkingCopies(version.Spec))
+            .OrderBy(version => version.Fate == VersionOutcome.Ran)
+            .LastOrDefault();
+        return previous is null ? null : (owner, previous);
+
+        bool HasWorkingCopies(ComponentSpec spec) =>
+            SpreadParts.Derive(spec).Any(derived => RuntimeSpec.Fingerprint(derived, withFiles: true) == working);
+    }
+
+    private static List<Component> Active(StateTransaction transaction, string owner) =>
+        [.. transaction.State.Running.DerivedFrom(owner).Where(item => !item.Deleting)];
+
+    /// <summary>The name of a deleted component is taken while its data can be restored.</summary>
+    private static bool IsTaken(ComponentTables running, ComponentSpec derived)
+    {
+        var current = running.Components.GetValueOrDefault(derived.Name)?.Spec;
+        var deleted = running.Versions.ForComponent(derived.Name) is [.., var last] ? last.Spec : null;
+        return (current ?? deleted) is { } other && other.Owner != derived.Owner;
+    }
+}

@@ -1,0 +1,77 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>Validation of parts that run on several nodes.</summary>
+public static partial class SpecRules
+{
+    private static IEnumerable<SpecError> PartsOnSeveralNodes(ComponentSpec spec, bool hasVars)
+    {
+        foreach (var part in spec.Parts.Where(part => part.Nodes != 1))
+        {
+            if ((WhyOnOneNode(spec, part) ?? WhyNoCopies(spec, part, hasVars)) is { } reason)
+            {
+                yield return new SpecError($"parts.{part.Name}.nodes", $"{part.Name} cannot run on several nodes: {reason}");
+            }
+        }
+    }
+
+    private static string? WhyOnOneNode(ComponentSpec spec, ComponentSpec part)
+    {
+        if (part.Nodes is < 1 or > ComponentSpec.MaxCount)
+        {
+            return $"'nodes' must be from 1 to {ComponentSpec.MaxCount}";
+        }
+
+        if (spec.Count > 1 || spec.OnEachNode || spec.IsReplicated)
+        {
+            return "its component has several instances, and each of them runs all parts; remove 'nodes'";
+        }
+
+        if (spec.Schedule is not null || RunOnce.AppliesTo(part))
+        {
+            return "it runs once, and its work would be repeated; remove 'nodes', or add 'restart: always' in a compose file";
+        }
+
+        if (part.Image is null || part.Network is not ("" or PartNetwork.None))
+        {
+            return "only a container with a network of its own can; remove 'nodes'";
+        }
+
+        if (spec.Parts.FirstOrDefault(other => other.Network == part.Name) is { } sidecar)
+        {
+            return $"{sidecar.Name} shares its network, so the two stay together; remove 'nodes'";
+        }
+
+        if (part.Folders.Values.FirstOrDefault() is { } folder)
+        {
+            return WhyDataStays(spec, part, folder);
+        }
+
+        var isPinned = spec.Constraints.Any(item => item is { Not: false, Values.Count: 1 } && item.Key == spec.StaysIn);
+        return spec.StaysIn.Length > 0 && !isPinned
+            ? $"the data stays in one {spec.StaysIn}; name it under 'constraints', so that the copies run there too"
+            : null;
+    }
+
+    private static string WhyDataStays(ComponentSpec spec, ComponentSpec part, string folder)
+    {
+        var top = folder.Split('/')[0];
+        var sharing = spec
+            .Parts.Where(other => other.Name != part.Name && other.Folders.Values.Any(name => name.Split('/')[0] == top))
+            .Select(other => other.Name)
+            .ToList();
+        var use = sharing.Count == 0 ? "keeps data" : $"shares data with {string.Join(", ", sharing)}";
+        return $"it {use} in '{folder}', which exists on one node; remove 'nodes', "
+            + "or keep these files in a database or on a file server";
+    }
+
+    private static string? WhyNoCopies(ComponentSpec spec, ComponentSpec part, bool hasVars)
+    {
+        var derived = SpreadParts.Derive(spec, part);
+        if (derived.Routes.FirstOrDefault(route => HostPattern.IsForOneInstance(route.Host)) is { } route)
+        {
+            return $"the route {route.Host} leads to one instance; remove 'nodes'";
+        }
+
+        return Validate(derived, hasVars) is [var first, ..] ? $"in its copies, {derived.Name}, {first.Message}" : null;
+    }
+}
