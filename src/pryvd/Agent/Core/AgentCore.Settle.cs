@@ -325,13 +325,14 @@ public sealed partial class AgentCore
 
     /// <summary>
     /// Whether a process is being stopped for failed health checks, which is the only reason to stop a process that matches its
-    /// assignment.
+    /// assignment, unless the process is a stand-in.
     /// </summary>
     private bool IsUnhealthy(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
         && runtime is { Assignment.Wanted: true, Current: { } current, Health: { } health }
         && current.Run == run
         && health.Run == run
+        && !(runtime.Assignment.IsStandIn && health.Healthy)
         && runtime.IsUpToDate(current);
 
     private string StopReason(InstanceRuntime runtime, long run) =>
