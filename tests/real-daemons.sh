@@ -12,10 +12,11 @@ if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] || [ "$(id -u)" != 0 ] || ! command -v apt-
 fi
 
 sh tests/machines/install.sh
-bash tests/machines/machine.sh tree "$PWD/out/machines/tree" & tree=$!
+machines=$PWD/out/machines
+(bash tests/machines/machine.sh tree "$machines/tree" && bash tests/machines/bare.sh "$machines/tree" "$machines/bare") & tree=$!
 make --no-print-directory packages || failed=1
 wait $tree || failed=1
-export PRYVD_PROGRAM=$PWD/out/machines/new/publish/pryvd
+export PRYVD_PROGRAM=$machines/new/publish/pryvd
 
 groups=$(python3 tests/schedule.py "tests/EndToEnd/bin/$configuration/net10.0/EndToEnd.dll" ${TEST_SECONDS:+"$TEST_SECONDS"}) || exit 1
 
