@@ -94,7 +94,7 @@ internal sealed class SessionTasks(
         [
             session.Faults.RunWithRestartAsync(new CertificateRenewer(host, session, leader).Periodic, session.Ended),
             session.Faults.RunWithRestartAsync(
-                "the verification of this node's disk",
+                "verifying this node's disk",
                 new DiskVerification(host, session, leader).RunAsync,
                 session.Ended
             ),

@@ -87,7 +87,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     public void ExecStarted(Actor actor, string instance, string node, string command) =>
         log.ForContext(LogCategory.Property, LogCategory.Audit)
             .Information(
-                "{Command:l} begins in {Instance:l} on {Place:l} for uid {Uid}, pid {Pid} on {Node:l}",
+                "{Command:l} is started in {Instance:l} on {Place:l} for uid {Uid}, pid {Pid} on {Node:l}",
                 Clip.To(command, MaxText),
                 instance,
                 node,
@@ -101,7 +101,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) =>
         log.ForContext(LogCategory.Property, LogCategory.Audit)
             .Information(
-                "{Command:l} begins in {Instance:l} for {Caller:l}",
+                "{Command:l} is started in {Instance:l} for {Caller:l}",
                 Clip.To(command, MaxText),
                 instance,
                 Clip.To(caller, MaxText)
@@ -117,7 +117,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     /// <summary>Logs that all data of a user was exported to a caller.</summary>
     public void UserDataExported(Actor actor, string user) =>
         log.Security(
-            "All data of user {User:l} is given to uid {Uid}, pid {Pid} on {Node:l}",
+            "All data of user {User:l} is exported to uid {Uid}, pid {Pid} on {Node:l}",
             Clip.To(user, MaxText),
             actor.Uid,
             actor.Pid,

@@ -77,7 +77,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
             request,
             request.User.Length > 0
                 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}"
-                : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}",
+                : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", ignoring 'stays_in'" : "")}",
             context
         );
     }
@@ -217,7 +217,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         )
         {
             throw Errors.NotFound(
-                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows those that exist."
+                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows the existing ones."
             );
         }
 

@@ -83,7 +83,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             return true;
         });
         var session = host.RequireSession();
-        await ReportProgress(responseStream, "catch-up", "Admitted; getting the state from the peers", 50);
+        await ReportProgress(responseStream, "catch-up", "Admitted; downloading the cluster state", 50);
         await UntilAsync(
             () =>
                 session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready }
@@ -117,13 +117,13 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             await LeaveCluster(request, responseStream, context);
         }
 
-        await ReportProgress(responseStream, "wipe", "Removing identity and cluster data from use", 80);
+        await ReportProgress(responseStream, "wipe", "Archiving this node's identity and cluster data", 80);
         await host.CancelRejoinAsync();
         var archivePath = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge));
         await ReportProgress(
             responseStream,
             "done",
-            $"This node is in no cluster; {DescribeRemainingData(request.Purge, archivePath)}",
+            $"This node is not in a cluster; {DescribeRemainingData(request.Purge, archivePath)}",
             100,
             done: true
         );

@@ -131,7 +131,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             specs
                 .Where(spec => NeedsNoLease(input.Running, spec))
                 .Select(spec =>
-                    $"{spec.Name} runs on leases, so that an instance never runs twice: while the cluster has no quorum, it stops. If it keeps no data and two at once do no harm, write 'exclusive: false'."
+                    $"{spec.Name} stops while the cluster has no quorum, so that no instance ever runs twice. If it is stateless and a duplicate instance is harmless, set 'exclusive: false'."
                 )
         );
         reply.Versions.AddRange(specs.Select(spec => input.Running.Components.GetValueOrDefault(spec.Name)?.Version ?? 0));
@@ -184,7 +184,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         var instance = RequestParser.ParseInstance(request.Instance);
         var explanation = PlanExplainer.Explain(input, instance)
             ?? throw Errors.NotFound(
-                $"There is no instance {instance}, and none is wanted; 'pryvd component list' shows those that are."
+                $"There is no instance {instance}, and none is configured; 'pryvd component list' shows the existing ones."
             );
         var reply = new ExplainInstanceReply
         {
@@ -223,7 +223,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     private static GetComponentReply Replicas(GetComponentRequest request, PlanInput input)
     {
         var component = input.Running.Components.GetValueOrDefault(request.Name)
-            ?? throw Errors.NotFound($"There is no component '{request.Name}'; 'pryvd component list' shows those that exist.");
+            ?? throw Errors.NotFound($"There is no component '{request.Name}'; 'pryvd component list' shows the existing ones.");
         var shown = ComponentMessages.ToProto(input.State, component);
         shown.Instances.ToList().ForEach(instance => WithReports(instance, input));
         return new GetComponentReply { Component = shown };

@@ -199,7 +199,7 @@ internal sealed class ComponentService(
         return new ExplainInstanceReply
         {
             Instance = shown,
-            Next = { "only the leader knows the next steps; run the command again without --stale" },
+            Next = { "only the leader can show the next steps; run the command again without --stale" },
             Info = info,
         };
     }
@@ -323,5 +323,5 @@ internal sealed class ComponentService(
     }
 
     private static RpcException NotFound(string name) =>
-        Errors.NotFound($"There is no component '{name}'; 'pryvd component list' shows those that exist.");
+        Errors.NotFound($"There is no component '{name}'; 'pryvd component list' shows the existing ones.");
 }

@@ -41,7 +41,7 @@ internal static class DataRollbackPlans
 
         var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
         return $"Each instance of {spec.Name} is stopped while its last changes are copied{hook}. "
-            + "If the new version fails, the writes that it has accepted are set aside.";
+            + "If the new version fails, its writes are rolled back and kept in a separate copy.";
     }
 
     /// <summary>Describes, per instance, which writes a data rollback would undo.</summary>

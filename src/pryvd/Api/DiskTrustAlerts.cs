@@ -28,8 +28,8 @@ internal static class DiskTrustAlerts
             .Select(assignment => new Notice(
                 AlertCode.DiskUnverified,
                 $"instance/{assignment.Instance}",
-                $"{assignment.Instance} is not started on this node until a leader confirms that this disk is not an older copy, because "
-                    + "a standby or a backup could be newer. If it does not run and this machine was not restored from an image, "
+                $"{assignment.Instance} is not started on this node until a leader confirms that this disk was not restored from an old image, because "
+                    + "a standby or a backup could be newer. If no leader is available and this machine was not restored from an image, "
                     + $"run 'pryvd component adopt {assignment.Instance} --from {LostHome.Homes}{assignment.Instance}' on this node to start it."
             ));
     }

@@ -81,7 +81,7 @@ internal static class EventFeed
             throw new RpcException(
                 new Status(
                     StatusCode.OutOfRange,
-                    $"Events after position {position} are no longer kept; the oldest one kept is {oldest?.ToString() ?? "yet to come"}. Read the current state and follow from there."
+                    $"Events after position {position} are no longer kept; the oldest retained position is {oldest?.ToString() ?? "yet to come"}. Read the current state and start a new watch."
                 )
             );
         }

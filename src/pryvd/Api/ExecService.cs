@@ -107,7 +107,7 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
             throw Errors.Conflict(
-                $"Node {node.Name}, which has {request.Instance}, runs an older version that cannot run commands in instances. Update it first."
+                $"Node {node.Name}, which hosts {request.Instance}, runs an older version that cannot run commands in instances. Update it first."
             );
         }
         catch (Exception failure)
@@ -117,7 +117,7 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
             throw new RpcException(
                 new Status(
                     StatusCode.Unavailable,
-                    $"No connection to node {node.Name}, which has {request.Instance}: {(failure as RpcException)?.Status.Detail ?? failure.Message}. If the command was running there, it is terminated."
+                    $"No connection to node {node.Name}, which hosts {request.Instance}: {(failure as RpcException)?.Status.Detail ?? failure.Message}. If the command was running there, it is terminated."
                 )
             );
         }

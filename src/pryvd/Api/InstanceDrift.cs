@@ -41,7 +41,7 @@ internal static class InstanceDrift
         var isScheduled = shown.State == ComponentMessages.Scheduled;
         if (!component.Spec.Has(assignment.Instance))
         {
-            return "is to be removed";
+            return "is waiting to be removed";
         }
 
         // A scheduled instance that is running now switches to the new version at its next start.

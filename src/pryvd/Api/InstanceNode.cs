@@ -63,7 +63,7 @@ internal static class InstanceNode
         {
             throw Errors.Conflict(
                 failure.StatusCode == StatusCode.Unimplemented
-                    ? $"Node {node.Name}, which has {instance}, runs an older version that does not know this command. Update it first."
+                    ? $"Node {node.Name}, which hosts {instance}, runs an older version that does not know this command. Update it first."
                     : $"Node {node.Name} has {instance}, and {why}, but {ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back."
             );
         }

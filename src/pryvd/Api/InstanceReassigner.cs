@@ -61,7 +61,7 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
     {
         if (to.Length > 0 && state.Nodes.FindActive(to) is null)
         {
-            throw Errors.NotFound($"There is no node '{Clip.To(to, Names.MaxName)}'; 'pryvd node list' shows those that exist.");
+            throw Errors.NotFound($"There is no node '{Clip.To(to, Names.MaxName)}'; 'pryvd node list' shows the existing ones.");
         }
 
         if (

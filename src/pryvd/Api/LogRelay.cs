@@ -91,7 +91,7 @@ internal sealed class LogRelay(
     private string NoOutputNotice(InstanceId instance) =>
         FindAssignment(instance) is { } assignment && HasStarted(assignment)
             ? $"{instance} has written nothing yet"
-            : $"{instance} has not run yet; 'pryvd component explain {instance}' says what it waits for";
+            : $"{instance} has not run yet; 'pryvd component explain {instance}' shows what it waits for";
 
     private async Task CopyAsync(Assignment assignment)
     {

@@ -111,7 +111,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     {
         if (!FilesOf(instance).Exists && AssignmentOf(instance) is null)
         {
-            throw Errors.NotFound($"There is no instance {instance}; 'pryvd component list' shows those that exist.");
+            throw Errors.NotFound($"There is no instance {instance}; 'pryvd component list' shows the existing ones.");
         }
 
         // Reject an invalid position before anything is sent.

@@ -27,7 +27,7 @@ internal static class Managers
             throw Rpc.Errors.Conflict(
                 managers == 1
                     ? $"Node {node.Name} is the only manager, and the cluster cannot work without a manager. Make another node a manager first: 'pryvd node tag NAME duty.manager=yes'."
-                    : $"Node {node.Name} is one of {managers} managers, and {Voters(managers, state)} have to vote so that the cluster survives the loss of one. Give the duty to another node first: 'pryvd node tag NAME duty.manager=yes'."
+                    : $"Node {node.Name} is one of {managers} managers, and {Voters(managers, state)} voters are needed for the cluster to survive the loss of one. Make another node a manager first: 'pryvd node tag NAME duty.manager=yes'."
             );
         }
     }

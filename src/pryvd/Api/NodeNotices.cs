@@ -100,7 +100,7 @@ internal static class NodeNotices
             yield return ClusterNotice(
                 AlertCode.SingleVoter,
                 "voters",
-                "One of two nodes votes: two voters would be less safe than one, because either's loss would stop both. A third node, or a witness (token create --role witness), makes it three voters."
+                "Only one of the two nodes votes, because with two voters the loss of either would stop the cluster. Add a third node or a witness (token create --role witness) to get three voters."
             );
         }
         else if (voters.Count == 2)

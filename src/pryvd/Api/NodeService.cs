@@ -86,7 +86,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
             ?? throw Errors.NotFound(
                 view.State.FindMachine(request.Node) is var (source, _)
                     ? $"{request.Node} is not a node yet, only a machine listed by source {source.Name}. It becomes a node when it joins with a token: see 'pryvd join --help'."
-                    : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist."
+                    : $"There is no node '{request.Node}'; 'pryvd node list' shows the existing ones."
             );
         var history = view.NodeHistory(node.Id).Select(NodeMessages.ToProto);
         var lastCopies = CopyPolicy.LastCopiesOn(view.State, node.Id);

@@ -61,7 +61,7 @@ internal static class NoticeList
         {
             NoticeKind.Node or NoticeKind.Disk or NoticeKind.Certificate or NoticeKind.Reboot or NoticeKind.Machine =>
                 $"{count} more nodes need attention; 'pryvd node list' shows them.",
-            NoticeKind.Job => $"{count} more jobs are under way; 'pryvd job list' shows them.",
+            NoticeKind.Job => $"{count} more jobs are in progress; 'pryvd job list' shows them.",
             NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows the existing backups.",
             _ => $"{count} more instances or components need attention; 'pryvd component list' shows them.",
         };

@@ -40,7 +40,7 @@ internal static class ReplySize
             throw new RpcException(
                 new Status(
                     StatusCode.ResourceExhausted,
-                    $"{what} has {bytes} bytes, at most {MaxBytes} fit into one answer; {advice}."
+                    $"{what} has {bytes} bytes, but a response is limited to {MaxBytes}; {advice}."
                 )
             );
         }

@@ -174,7 +174,7 @@ internal static class RunningNotices
     /// standby is complete and current.
     /// </summary>
     private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
-        $" 'pryvd component explain {instances.First().Instance}' says whether the standby can be used. "
+        $" 'pryvd component explain {instances.First().Instance}' shows whether the standby can be used. "
         + RecoveryAdvice(node, instances.Any(assignment => HasBackup(state, assignment)));
 
     private static string RecoveryAdvice(Node node, bool hasBackups) =>
@@ -239,7 +239,7 @@ internal static class RunningNotices
                         InstanceNotice(
                             AlertCode.HomeLost,
                             assignment,
-                            $"{assignment.Instance} does not run: its node was removed from the cluster, and no other copy of it is healthy; 'pryvd component explain {assignment.Instance}' says more."
+                            $"{assignment.Instance} does not run: its node was removed from the cluster, and no other copy of it is healthy; 'pryvd component explain {assignment.Instance}' shows details."
                         )
                     )
             )
@@ -260,7 +260,7 @@ internal static class RunningNotices
             .Select(instances => new Notice(
                 AlertCode.InstanceUnplaced,
                 $"component/{instances[0].Component}",
-                $"{instances[0]}{(instances.Count > 1 ? $" and {instances.Count - 1} more of {instances[0].Component}" : "")} {(instances.Count > 1 ? "have" : "has")} no node; 'pryvd component explain {instances[0]}' says why."
+                $"{instances[0]}{(instances.Count > 1 ? $" and {instances.Count - 1} more of {instances[0].Component}" : "")} {(instances.Count > 1 ? "have" : "has")} no node; 'pryvd component explain {instances[0]}' shows why."
             )
             {
                 IsOutage = true,
@@ -326,7 +326,7 @@ internal static class RunningNotices
         select RunNotice(
             AlertCode.RunMissed,
             assignment,
-            $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; 'pryvd component explain {assignment.Instance}' says why. It runs once as soon as it can."
+            $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; 'pryvd component explain {assignment.Instance}' shows why. It runs once as soon as it can."
         );
 
     private static Notice RunNotice(AlertCode code, Assignment assignment, string text) =>

@@ -46,14 +46,14 @@ internal static class TakeoverNotices
             .OrderByDescending(copy => copy.InSync)
             .ThenByDescending(copy => copy.SyncMs)
             .FirstOrDefault();
-        var waits = $"{primary.Instance.First} has taken no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
+        var waits = $"{primary.Instance.First} has accepted no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
         return successor is null
             ? $"{waits}, because no other replica is healthy."
             : $"{waits}, which may have writes that {successor.Instance} lacks. "
                 + (
                     Succession.FindNodeCondition(state, primary) is { } condition
                         ? condition.Text
-                        : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets {successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component explain {primary.Instance}' says more."
+                        : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets {successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component explain {primary.Instance}' shows details."
                 );
     }
 
@@ -65,7 +65,7 @@ internal static class TakeoverNotices
         }
 
         return successor.SyncMs == 0
-            ? "all that it has not copied yet"
-            : $"what was written since it fell behind, {Age.Format(nowMs - state.PastMs(successor.SyncMs))} ago";
+            ? "all writes that it has not replicated yet"
+            : $"the writes since it fell behind, {Age.Format(nowMs - state.PastMs(successor.SyncMs))} ago";
     }
 }

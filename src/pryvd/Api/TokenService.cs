@@ -58,7 +58,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
         Names.IsName(request.Id)
             ? writes.SendAsync<WriteReply>(request, "token/" + request.Id, context)
             : throw Errors.Invalid(
-                $"'{Clip.To(request.Id, Names.MaxName)}' is not a valid token id; 'pryvd token list' shows those that exist."
+                $"'{Clip.To(request.Id, Names.MaxName)}' is not a valid token id; 'pryvd token list' shows the existing ones."
             );
 
     /// <summary>

@@ -18,7 +18,7 @@ internal static class UpgradeNotices
         ),
         (
             CommandVersions.Third,
-            "tracking of which replicas contain all acknowledged writes, so that only those replicas can take over"
+            "failover only to replicas that have all acknowledged writes"
         ),
         (
             CommandVersions.Fourth,

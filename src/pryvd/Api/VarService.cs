@@ -224,7 +224,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             ? []
             :
             [
-                $"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{(secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "")} {(secretIndexes.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable for everybody.",
+                $"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{(secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "")} {(secretIndexes.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable without --reveal.",
             ];
     }
 
@@ -300,7 +300,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
                 isKnown
                     ? node
                     : throw Errors.NotFound(
-                        $"There is no node '{node}', and no settings are stored for that name; 'pryvd node list' shows those that exist."
+                        $"There is no node '{node}', and no settings are stored for that name; 'pryvd node list' shows the existing ones."
                     )
             );
     }
@@ -329,7 +329,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             .ToList();
         return Errors.NotFound(
             elsewhere.Count == 0
-                ? $"There is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' shows those that exist."
+                ? $"There is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' shows the existing ones."
                 : $"There is no variable {name.Key} in scope {name.Scope}, but in {string.Join(", ", elsewhere)}; add --scope {elsewhere[0]}."
         );
     }

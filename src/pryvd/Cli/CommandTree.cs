@@ -182,7 +182,7 @@ internal static class CommandTree
         );
 
     private static Verb Events(GlobalOptions globals) =>
-        Noun("event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));
+        Noun("event", "The history of changes in the cluster", EventList.Create(globals), EventWatch.Create(globals));
 
     private static Verb Alerts(GlobalOptions globals) =>
         Noun("alert", "Active and past alerts", AlertList.Create(globals), AlertAcknowledge.Create(globals));
@@ -199,7 +199,7 @@ internal static class CommandTree
     private static Verb Snapshots(GlobalOptions globals) =>
         Noun(
             "snapshot",
-            "Copies of the cluster's state",
+            "Snapshots of the cluster's state",
             SnapshotSave.Create(globals),
             globals.HasDaemon ? SnapshotInspect.Create(globals) : Verb.LinuxOnly("inspect"),
             globals.HasDaemon ? SnapshotRestore.Create(globals) : Verb.LinuxOnly("restore")
@@ -208,7 +208,7 @@ internal static class CommandTree
     private static Verb Data(GlobalOptions globals) =>
         Noun(
             "data",
-            "All copies of instances' data",
+            "All copies of instance data",
             DataList.Create(globals),
             DataRestore.Create(globals),
             DataDelete.Create(globals)
@@ -217,7 +217,7 @@ internal static class CommandTree
     private static Verb Backups(GlobalOptions globals) =>
         Noun(
             "backup",
-            "Copies of instances' data and of the cluster's state",
+            "Backups of instance data and of the cluster's state",
             BackupSetup.Create(globals),
             BackupCreate.Create(globals),
             BackupList.Create(globals),
@@ -249,7 +249,7 @@ internal static class CommandTree
     private static Verb Jobs(GlobalOptions globals) =>
         Noun(
             "job",
-            "Long operations, which survive a change of leader",
+            "Long-running operations, such as moves and backups",
             JobList.Create(globals),
             JobShow.Create(globals),
             JobWatch.Create(globals),
@@ -260,7 +260,7 @@ internal static class CommandTree
     private static Verb Vars(GlobalOptions globals) =>
         Noun(
             "var",
-            "Extra-vars of the cluster, its groups, nodes and components",
+            "Variables (extra-vars) of the cluster, its groups, nodes and components",
             VarSet.Create(globals),
             VarGet.Create(globals),
             VarList.Create(globals),
@@ -277,7 +277,7 @@ internal static class CommandTree
     private static Verb Components(GlobalOptions globals) =>
         Noun(
             "component",
-            "What runs on the cluster",
+            "The applications that run on the cluster",
             ComponentPlan.Create(globals),
             ComponentApply.Create(globals),
             ComponentList.Create(globals),

@@ -71,7 +71,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
             FileOf(folder, name),
             PathFolders.Any(f => File.Exists(Path.Combine(f, executable)))
                 ? ""
-                : $"{executable} is not on this machine; on Debian: apt-get install {package}"
+                : $"{executable} is not installed; on Debian: apt-get install {package}"
         );
 
     private static string FileOf(string folder, string name) => Path.Combine(folder, name, name + ".yaml");

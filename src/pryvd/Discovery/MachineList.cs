@@ -95,7 +95,7 @@ public static class MachineList
         {
             return (
                 null,
-                $"line {line} has '{Clip.To(invalid, 64)}' where a tag KEY=VALUE should be; a line is NAME [ADDRESS] [KEY=VALUE...]"
+                $"line {line} has '{Clip.To(invalid, 64)}' instead of a KEY=VALUE tag; the format is NAME [ADDRESS] [KEY=VALUE...]"
             );
         }
 

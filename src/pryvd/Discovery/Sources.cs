@@ -107,12 +107,12 @@ public sealed class Sources(RunCommand run) : IDisposable
                 QueryType.SRV,
                 cancellationToken: cancel
             );
-            return answer.HasError ? DiscoveryResult.Failed($"the name server says: {answer.ErrorMessage}") : Read(answer);
+            return answer.HasError ? DiscoveryResult.Failed($"the name server returned: {answer.ErrorMessage}") : Read(answer);
         }
         catch (DnsResponseException)
         {
             // Use a fixed message. The exception message contains the query id, so every failure would look like a new error.
-            return DiscoveryResult.Failed("no name server gave an answer");
+            return DiscoveryResult.Failed("no name server responded");
         }
         catch (ArgumentException)
         {

@@ -34,7 +34,7 @@ internal sealed class CommandRuns(string marker)
         if (_runs.Count >= MaxCommands)
         {
             throw new GuardException(
-                $"{MaxCommands} commands are running, which is the limit. Do checks hang, or run too often?"
+                $"{MaxCommands} commands are running, which is the limit. Look for health checks that hang or run too often."
             );
         }
 

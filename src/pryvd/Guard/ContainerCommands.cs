@@ -44,7 +44,7 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
         if (_running.Count >= MaxCommands)
         {
             throw new GuardException(
-                $"{MaxCommands} commands are running in containers, which is the limit. Do checks hang, or run too often?"
+                $"{MaxCommands} commands are running in containers, which is the limit. Look for health checks that hang or run too often."
             );
         }
 

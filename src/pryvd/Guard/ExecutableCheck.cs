@@ -51,7 +51,7 @@ internal static class ExecutableCheck
     {
         if (!File.Exists(executable))
         {
-            return "no such file. Is its package installed on this node, is the path right?";
+            return "no such file. Check the path, and that its package is installed on this node.";
         }
 
         if (Sys.Access(executable, Executable) != 0)

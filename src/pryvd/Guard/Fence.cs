@@ -174,7 +174,7 @@ internal sealed class Fence : IDisposable
         if (Sys.SetTimer(_timer, AbsoluteTime, in spec, 0) != 0)
         {
             Environment.FailFast(
-                $"The fence's timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases cannot be enforced."
+                $"The lease timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases cannot be enforced."
             );
         }
     }

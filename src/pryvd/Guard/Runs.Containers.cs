@@ -125,7 +125,7 @@ internal sealed partial class Runs
             { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException(
                 "its program has exited, and the container engine has not reported the exit status yet."
             ),
-            _ => throw new GuardException($"{key} does not run in a container now."),
+            _ => throw new GuardException($"{key} is not running in a container."),
         };
 
     /// <summary>Called after the container was removed. The last container of an instance also removes the network.</summary>

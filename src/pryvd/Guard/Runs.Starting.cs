@@ -40,15 +40,15 @@ internal sealed partial class Runs
         {
             throw new GuardException(
                 other.IsAlive
-                    ? $"{other.Key} of the same instance is still alive: stop it before {key} is started."
-                    : $"{key} is older than {other.Key}: each start needs a higher number than all before."
+                    ? $"{other.Key} of the same instance is still running: stop it before {key} is started."
+                    : $"{key} is older than {other.Key}: each start needs a higher sequence number than all earlier ones."
             );
         }
 
         if (Alive.Count() >= MaxAlive || _runs.Count >= MaxRetained)
         {
             throw new GuardException(
-                $"{Alive.Count()} runs are alive and {_runs.Count} are kept; at most {MaxAlive} and {MaxRetained} are possible on one node. Forget ended ones."
+                $"{Alive.Count()} processes are running and {_runs.Count} are tracked, but the limits per node are {MaxAlive} and {MaxRetained}. Remove the records of exited processes."
             );
         }
 

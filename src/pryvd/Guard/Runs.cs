@@ -138,7 +138,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     {
         if (Find(key) is { IsAlive: true })
         {
-            throw new GuardException($"{key} still runs: stop it first.");
+            throw new GuardException($"{key} is still running: stop it first.");
         }
 
         if (_runs.Remove(key, out var run))

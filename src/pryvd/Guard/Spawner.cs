@@ -110,7 +110,7 @@ internal static class Spawner
     private static SafeFileHandle Find(string path, ulong inode) =>
         CallerFile.Find(path, inode)
         ?? throw new GuardException(
-            $"{path} is no longer the file that the request referred to, so the command is not started: the caller is gone."
+            $"{path} is no longer the file that the request referred to, so the command is not started: the client disconnected."
         );
 
     private static int OpenFor(SystemUser? user, string path, ulong inode)
@@ -182,7 +182,7 @@ internal static class Spawner
     public static SystemUser RequireUser(string name) =>
         SystemUser.Find(name)
         ?? throw new GuardException(
-            $"There is no user '{name}' on this node. Create it, or set another one in the component file."
+            $"There is no user '{name}' on this node. Create it, or set another user in the component file."
         );
 
     private static GuardException Failure(string executable, int error) =>

@@ -13,12 +13,12 @@ internal static class StartRequestValidator
     {
         if (!new RunKey(request.Component, request.Ordinal, request.Run, request.Part).IsValid)
         {
-            return $"'{request.Component}/{request.Ordinal}' run {request.Run} cannot be the name of a run.";
+            return $"'{request.Component}/{request.Ordinal}' run {request.Run} is not a valid process name.";
         }
 
         if (Strings(request).Any(text => text.Contains('\0')))
         {
-            return "The command, the environment or a path contains a zero byte.";
+            return "The command, the environment or a path contains a NUL character.";
         }
 
         if (request.Environment.FirstOrDefault(entry => entry.IndexOf('=') <= 0) is { } line)

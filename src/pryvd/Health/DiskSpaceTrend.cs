@@ -84,7 +84,7 @@ public sealed record DiskSpaceTrend
                 Kind,
                 (Kind == NodeConditionKind.DiskFull ? $"The disk of {node} is full" : $"The disk of {node} is nearly full")
                     + $": {RemainingText}{(Kind == NodeConditionKind.DiskFilling && FullIn is { } soon && soon < Far ? $", and at the current rate it is full in {Age.Format((long)soon.TotalMilliseconds)}" : "")}. "
-                    + $"Most of it: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{(Kind == NodeConditionKind.DiskFull ? "; the node itself keeps running" : "")}."
+                    + $"Largest use: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{(Kind == NodeConditionKind.DiskFull ? "; the node itself keeps running" : "")}."
             );
 
     private string RemainingText =>

@@ -27,7 +27,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly MessageTemplate DroppedTemplate = new MessageTemplateParser().Parse(
-        "{Missing} entries of the log are missing here, {Audit} of them for audit or security: the output could not keep up"
+        "{Missing} log entries were dropped because the log output was too slow, including {Audit} audit or security entries"
     );
 
     private readonly object _gate = new();

@@ -46,7 +46,7 @@ internal sealed class ConfigFile
         }
         catch (YamlException e)
         {
-            file._errors.Add(new ConfigError(file.Where(e.Start), $"this is not YAML: {e.Message}"));
+            file._errors.Add(new ConfigError(file.Where(e.Start), $"invalid YAML: {e.Message}"));
         }
 
         return (file._settings, file._errors);
@@ -72,7 +72,7 @@ internal sealed class ConfigFile
         }
         else if (_parser.Current is not Scalar { Value: "" })
         {
-            Report(_parser.Current!, "the file must hold settings, one 'key: value' per line.");
+            Report(_parser.Current!, "the file must contain settings, one 'key: value' per line.");
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class ConfigFile
 
     private SettingKey? RejectKey()
     {
-        Report(_parser.Current!, "a key must be a word.");
+        Report(_parser.Current!, "a key must be a plain string.");
         _parser.SkipThisAndNestedEvents();
         return null;
     }

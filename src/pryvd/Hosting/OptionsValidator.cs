@@ -114,7 +114,7 @@ internal sealed partial class OptionsValidator
         var path = FilePath("socket") ?? DaemonOptions.DefaultSocket;
         if (System.Text.Encoding.UTF8.GetByteCount(path) > MaxSocketBytes)
         {
-            Report(One("socket")!, $"a socket's path has at most {MaxSocketBytes} bytes; choose a shorter one.");
+            Report(One("socket")!, $"a socket path may have at most {MaxSocketBytes} bytes; choose a shorter one.");
         }
 
         return path;

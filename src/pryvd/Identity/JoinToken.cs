@@ -71,7 +71,7 @@ public sealed class JoinToken
         }
 
         var authority = AuthorityFingerprint.Parse(segments[3])
-            ?? throw new IdentityException("The join token's authority fingerprint is malformed; ask for a new token.");
+            ?? throw new IdentityException("The join token's authority fingerprint is malformed; create a new token.");
         return new JoinToken(segments[1], segments[2], authority);
     }
 
@@ -98,7 +98,7 @@ public sealed class JoinToken
             _ when segments[0] != Prefix => PrefixError(segments[0]),
             _ when !text.All(IsTokenCharacter) => "The join token contains invalid characters; copy it again, on one line.",
             _ when !HasExpectedLengths(segments) =>
-                "The join token is cut off or has parts missing; copy it again, to the last character.",
+                "The join token is incomplete; copy the whole token again.",
             _ when segments[4] != ChecksumOf(text[..^(ChecksumLength + 1)]) =>
                 "The join token was mistyped (its checksum does not match); copy it again.",
             _ => null,

@@ -59,7 +59,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var csr = ReadRequest(request.CertificateRequest);
         var state = session.Store.Read().State;
         RequireUsable(state, token, request.Node?.Name ?? "", csr, session.Time.NowMs);
-        var record = request.Node ?? throw Errors.Invalid("The request names no node.");
+        var record = request.Node ?? throw Errors.Invalid("The request does not specify a node.");
         var known = state.Nodes.FindActive(record.Name);
         RequireNameFree(session, known, csr);
         RequireNewMember(session, known, csr, record.Member);
@@ -107,7 +107,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     {
         var session = host.RequireMember();
         var node = session.Store.Read().State.Nodes.Find(new NodeId(request.NodeId))
-            ?? throw Errors.NotFound($"The cluster knows no node {request.NodeId}; join with a new token.");
+            ?? throw Errors.NotFound($"The cluster has no node {request.NodeId}; join with a new token.");
         if (request.Candidate && node.Role == NodeRole.Observer)
         {
             throw new RpcException(
@@ -333,7 +333,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,
-                    "The cluster knows no such token; create one on a member with 'pryvd token create'."
+                    "The token is unknown to the cluster; create one on a member with 'pryvd token create'."
                 )
             );
         }

@@ -98,7 +98,7 @@ internal sealed class LeaderDuties(
             FollowClocks();
         }
 
-        await TryAsync("a disk that is full or slow", _diskHandover.CheckAsync);
+        await TryAsync("checking for a full or slow disk", _diskHandover.CheckAsync);
         await TryAsync("the first command", ProposeBootstrapAsync);
         var state = session.Store.Read().State;
         if (state.Cluster is not { } cluster)
@@ -109,8 +109,8 @@ internal sealed class LeaderDuties(
         _keys.Update(session.Term, session.Configuration);
         SetPolicy(state);
         await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster));
-        await TryAsync("keys for future voters", () => SendKeysAsync(state));
-        await TryAsync("nodes that are ready", () => ReadyNodesAsync(state));
+        await TryAsync("sending the cluster keys to new voters", () => SendKeysAsync(state));
+        await TryAsync("marking nodes as ready", () => ReadyNodesAsync(state));
         await TryAsync("addresses and duties", () => SyncMembersAsync(state));
         await TryAsync("members that left", RemoveDepartedMembersAsync);
         await TryAsync("unfinished joins", () => ExpireJoinsAsync(state));
@@ -118,9 +118,9 @@ internal sealed class LeaderDuties(
         await TryAsync("promotion", () => _promotion.RunAsync(state));
         await TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
         await TryAsync("expired deleted components", () => PurgeAsync(state));
-        await TryAsync("backups that are due", () => _backupScheduler.RunAsync(state));
+        await TryAsync("starting scheduled backups", () => _backupScheduler.RunAsync(state));
         await TryAsync("the HTTPS components", () => _frontDoor.RunAsync(state));
-        await TryAsync("users who left long ago", () => _tombstonePruner.RunAsync(state));
+        await TryAsync("pruning the records of removed users", () => _tombstonePruner.RunAsync(state));
         await TryAsync("users on nodes that are short of resources", () => _userRebalancer.RunAsync(state));
         await TryAsync("instances on nodes that are short of resources", () =>
             _instanceRebalancer.RunAsync(session.Store.Read().State)
@@ -169,11 +169,11 @@ internal sealed class LeaderDuties(
         catch (Exception failure)
             when (failure is RpcException or NotLeaderException or IdentityException or Store.StoreException or TimeoutException)
         {
-            host.Logger.LogDebug("A leader's duty will be retried ({Duty}): {Reason}", duty, failure.Message);
+            host.Logger.LogDebug("A leader task will be retried ({Duty}): {Reason}", duty, failure.Message);
         }
         catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !session.Ended.IsCompleted)
         {
-            session.Faults.Record($"a duty of the leader ({duty})", failure);
+            session.Faults.Record($"a leader task ({duty})", failure);
         }
     }
 

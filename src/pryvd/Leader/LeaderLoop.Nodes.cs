@@ -124,7 +124,7 @@ public sealed partial class LeaderLoop
             var isOver = _freshAsOf >= since + HealthTiming.WaitFor(Timing.MaxLease + grace) || IsBackFromStop(node, applied);
             if (isOver && HasGrace(node) && !HasPendingStop(node))
             {
-                _graceProposals.Add(ProposeGrace(node, TimeSpan.Zero, "the planned stop is over"), node);
+                _graceProposals.Add(ProposeGrace(node, TimeSpan.Zero, "the planned stop has ended"), node);
             }
         }
     }

@@ -298,7 +298,7 @@ public sealed partial class LeaderLoop(NodeId self)
             null
         );
         Plan? result = null;
-        TryDo("planning where instances run", () => result = Planner.Plan(input));
+        TryDo("planning the placement of instances", () => result = Planner.Plan(input));
         if (result is not { } plan)
         {
             return;

@@ -213,7 +213,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     {
         var isDone = await LeaveFlow.HandOverAsync(session, CancellationToken.None);
         logger.LogInformation(
-            "A job needs this node: leadership {Outcome}",
+            "A job is about to stop this node: leadership {Outcome}",
             isDone ? "was handed over" : "could not be handed over, because no other voter took over in time"
         );
     }

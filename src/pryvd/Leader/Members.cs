@@ -59,7 +59,7 @@ internal sealed class Members(NodeHost host)
     {
         var session = host.RequireMember();
         var node = session.Store.Read().State.Nodes.Find(name)
-            ?? throw Errors.NotFound($"The cluster knows no node {name}; see 'pryvd node list'.");
+            ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
         if (node.IsRemoved)
         {
             return new WriteReply { Index = node.Changed.Value };

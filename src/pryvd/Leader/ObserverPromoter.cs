@@ -81,12 +81,12 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
                 .Channels.Client(node.Id.Value, node.Address)
                 .BecomeCandidateAsync(new BecomeCandidateRequest(), deadline: DateTime.UtcNow + RequestTimeout)
                 .ResponseAsync;
-            session.Context.Logger.LogInformation("Observer {Node} was asked to become a candidate", node.Name);
+            session.Context.Logger.LogInformation("Observer {Node} was asked to become a Raft member", node.Name);
         }
         catch (RpcException failure)
         {
             session.Context.Logger.LogInformation(
-                "Observer {Node} cannot become a candidate now: {Reason}",
+                "Observer {Node} cannot become a Raft member now: {Reason}",
                 node.Name,
                 failure.Status.Detail
             );

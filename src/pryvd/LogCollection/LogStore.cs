@@ -43,7 +43,7 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
     private static StoreFolder OthersIn(string dataFolder) => new(Path.Combine(dataFolder, "collected", "other"));
 
     /// <summary>Deletes expired lines, also on a node that is no longer a collector.</summary>
-    public PeriodicTask Retention => new("the retention of collected logs", RetentionCheckInterval, DeleteExpired);
+    public PeriodicTask Retention => new("deleting expired logs", RetentionCheckInterval, DeleteExpired);
 
     private void DeleteExpired()
     {

@@ -18,7 +18,7 @@ namespace Pryvd.Membership;
 internal static class CandidateFlow
 {
     private const string CheckpointBlockedMessage =
-        "This observer cannot become a candidate now: a reader is blocking the checkpoint of its state database";
+        "This observer cannot become a Raft member now: a reader is blocking the checkpoint of its state database";
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
@@ -54,7 +54,7 @@ internal static class CandidateFlow
     {
         if (host.Condition is { PreventsLeading: true } condition)
         {
-            host.Logger.LogInformation("This observer cannot become a candidate: {Reason}", condition.Text);
+            host.Logger.LogInformation("This observer cannot become a Raft member: {Reason}", condition.Text);
             return false;
         }
 
@@ -88,7 +88,7 @@ internal static class CandidateFlow
         }
         catch (RpcException failure)
         {
-            host.Logger.LogInformation("This observer cannot become a candidate: {Reason}", failure.Status.Detail);
+            host.Logger.LogInformation("This observer cannot become a Raft member: {Reason}", failure.Status.Detail);
             return null;
         }
     }
@@ -99,7 +99,7 @@ internal static class CandidateFlow
         if (TryCreateLog(host.Folder, admitted))
         {
             DurableFile.Delete(host.Folder.ObserverPath);
-            host.Logger.LogInformation("This node becomes a candidate, as member {Member}", admitted.Member);
+            host.Logger.LogInformation("This node joins the Raft group as member {Member}", admitted.Member);
         }
         else
         {

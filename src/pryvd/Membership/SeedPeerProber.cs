@@ -17,7 +17,7 @@ internal sealed class SeedPeerProber(NodeHost host, ClusterSession session)
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     public PeriodicTask Periodic =>
-        new("the search for peers", ProbeInterval, _ => QueryPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
+        new("searching for peers", ProbeInterval, _ => QueryPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
 
     private Task QueryPeersWithoutLeaderAsync() =>
         session.LeaderSilence < ProbeInterval

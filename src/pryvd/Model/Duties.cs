@@ -60,7 +60,7 @@ public static class Duties
         {
             if (!Keys.Contains(key))
             {
-                return $"'{Clip.To(key, Names.MaxName)}' is no duty; there are {string.Join(", ", Keys)}.{SpellingSuggestion.Hint(key, Keys)}";
+                return $"'{Clip.To(key, Names.MaxName)}' is not a valid duty; use one of {string.Join(", ", Keys)}.{SpellingSuggestion.Hint(key, Keys)}";
             }
 
             if (value is not (Yes or No))

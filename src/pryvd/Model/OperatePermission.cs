@@ -29,7 +29,7 @@ public static class OperatePermission
             null or Yes => null,
             No when node is null or { Role: NodeRole.Observer } => null,
             No =>
-                $"Node {node.Name} may come to vote, and a node that votes holds the cluster's keys. Let it leave and join again with a token from 'pryvd token create --role observer'.",
+                $"Node {node.Name} can become a voter, and voters store the cluster's keys. Remove it and let it join again with a token from 'pryvd token create --role observer'.",
             var other => $"{Key} must be {Yes} or {No}, not '{Clip.To(other, Names.MaxName)}'.",
         };
 }

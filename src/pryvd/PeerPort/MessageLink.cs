@@ -211,7 +211,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,
-                    $"Node {known.Name} joined to observe and has the tag operate=no, so it takes no part in elections."
+                    $"Node {known.Name} joined as an observer and has the tag operate=no, so it takes no part in elections."
                 )
             );
         }

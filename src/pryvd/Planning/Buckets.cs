@@ -85,7 +85,7 @@ internal static class Buckets
             : new ClassifiedInstance(id, component, null, Bucket.Place, DescribeCount(component.Spec));
 
     private static string DescribeCount(ComponentSpec spec) =>
-        $"{spec.Name} wants {spec.Count}{(spec.IsReplicated ? $", each {spec.Replicas} times" : "")}";
+        $"{spec.Name} wants {spec.Count}{(spec.IsReplicated ? $", each with {spec.Replicas} replicas" : "")}";
 
     private static ClassifiedInstance Surplus(PlanInput input, Component component, Assignment assignment, string reason)
     {
@@ -128,7 +128,7 @@ internal static class Buckets
 
     private static string DescribeRemainingUsers(PlanInput input, InstanceId instance) =>
         input.State.UserCounts.TryGetValue(instance, out var users)
-            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is there cannot work until then, unless 'pryvd user move' moves them first"
+            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is there will be unavailable until then, unless 'pryvd user move' moves them first"
             : "";
 
     private static ClassifiedInstance SurplusOnLostNode(
@@ -351,8 +351,8 @@ internal static class Buckets
             ({ } standbyNode, HomePolicy.Standby) =>
                 $"it fails over to its standby on node {input.NameOf(standbyNode)} once its node has been down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
             ({ } standbyNode, _) =>
-                $"its home policy is to wait until the node is back. 'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
-            _ => "its home policy is to wait until the node is back",
+                $"its 'home' setting makes it wait until the node is back. 'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
+            _ => "its 'home' setting makes it wait until the node is back",
         };
 
     /// <summary>
@@ -374,7 +374,7 @@ internal static class Buckets
             StandbyVerdict.Replaced =>
                 $"its standby on node {standbyNode} predates the last replacement of its data. {failover} would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>
-                $"its standby on node {standbyNode} is too old to take over by itself. {failover} accepts the loss",
+                $"its standby on node {standbyNode} is too old for an automatic failover. {failover} accepts the loss",
             _ => null,
         };
     }
@@ -450,7 +450,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} is certain to have expired",
+                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} has definitely expired",
                 ByTime: true
             );
 }

@@ -46,7 +46,7 @@ public static class Destinations
 
         return search.Assign(best, assignment.Instance) is { } ports
             ? new Destination(best.Slot.Node, ports, "")
-            : Destination.None($"node {best.Slot.Node.Name} has no port left in the range of the cluster");
+            : Destination.None($"node {best.Slot.Node.Name} has no free port in the cluster's port range");
     }
 
     /// <summary>

@@ -46,7 +46,7 @@ internal static class NodeEligibility
         {
             { MachineEnds: true } => "its machine is shutting down",
             { Stopping: true } => "its daemon is being stopped",
-            { Score: <= 0 } => "it reports that it wants no more instances",
+            { Score: <= 0 } => "it reports that it cannot accept more instances",
             _ => null,
         };
     }

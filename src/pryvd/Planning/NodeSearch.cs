@@ -98,7 +98,7 @@ internal sealed class NodeSearch
     {
         var reason = _pool
             .All.Select(slot =>
-                Obstacle.Find(slot, _component.Spec, instance, parallel) ?? "no port is left in the range of the cluster"
+                Obstacle.Find(slot, _component.Spec, instance, parallel) ?? "no port is free in the cluster's port range"
             )
             .GroupBy(reason => reason)
             .OrderByDescending(group => group.Count())

@@ -93,7 +93,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     {
         if (wanted.CpuMillis > 0 && wanted.CpuMillis > Capacity.CpuMillis - _cpuMillis + current.CpuMillis)
         {
-            return $"not enough CPU is left ({wanted.CpuMillis} thousandths of a core are needed)";
+            return $"not enough CPU is left ({wanted.CpuMillis} millicores are needed)";
         }
 
         return wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + current.MemoryMb

@@ -267,7 +267,7 @@ internal sealed class PlanBuilder
 
         Wait(
             item,
-            $"{item.Reason}; node {node.Name} cannot take it now: {obstacle ?? "no port is left in the range of the cluster"}",
+            $"{item.Reason}; node {node.Name} cannot take it now: {obstacle ?? "no port is free in the cluster's port range"}",
             !IsFreeingCapacity && !MayTake(slot, item)
         );
     }
@@ -289,7 +289,7 @@ internal sealed class PlanBuilder
 
         Wait(
             item,
-            $"{item.Reason}; {placement.WaitReason ?? $"its data is on node {placement.Home!.Node.Name}, which has no port left in the range of the cluster"}",
+            $"{item.Reason}; {placement.WaitReason ?? $"its data is on node {placement.Home!.Node.Name}, which has no free port in the cluster's port range"}",
             placement.NeedsOperator && !IsFreeingCapacity
         );
         return false;

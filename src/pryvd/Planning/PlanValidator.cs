@@ -148,7 +148,7 @@ public static class PlanValidator
     {
         if (component.Stopped || component.Deleting || !component.Spec.Has(decision.Instance))
         {
-            return "it is not wanted";
+            return "it should not run";
         }
 
         if (
@@ -257,7 +257,7 @@ public static class PlanValidator
             )
         )
         {
-            return "another copy may be further ahead";
+            return "another copy may have newer data";
         }
 
         var isBehind = copies.Exists(copy =>
@@ -267,7 +267,7 @@ public static class PlanValidator
             && input.State.Nodes.Find(copy.Node) is { IsUnresponsive: false }
             && input.PositionOf(copy)?.Value > (input.PositionOf(assignment)?.Value ?? 0)
         );
-        return isBehind ? "another healthy replica is further ahead" : null;
+        return isBehind ? "another healthy replica has newer data" : null;
     }
 
     /// <summary>
@@ -280,7 +280,7 @@ public static class PlanValidator
         var isCopy =
             assignment.Role == InstanceRole.Follower && input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true };
         return ValidateStopped(input, assignment)
-            ?? (assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy ? "its data is at its home" : null);
+            ?? (assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy ? "its data is on its current node" : null);
     }
 
     /// <summary>Returns the reason why the instance may still be running on its node, or null if it cannot be.</summary>
@@ -291,7 +291,7 @@ public static class PlanValidator
         var mayRun = isRemoved || node!.State == NodeState.Dead ? !isRemoved && !assignment.IsLeased : assignment.Wanted;
         if (assignment.Spec.Exclusive && mayRun && !(assignment.Role == InstanceRole.Follower && node!.State == NodeState.Dead))
         {
-            return "it may still run where it is";
+            return "it may still be running on its current node";
         }
 
         if (

@@ -174,7 +174,7 @@ internal static class PrimaryFailover
             last > position
                 ? string.Create(
                     CultureInfo.InvariantCulture,
-                    $", and {primary.Instance} was at {last} in its last report: the difference is lost"
+                    $", and {primary.Instance} was at {last} in its last report, so the writes in between are lost"
                 )
                 : "";
         return string.Create(CultureInfo.InvariantCulture, $"it is the most up-to-date copy, at position {position}{lost}");

@@ -238,7 +238,7 @@ internal static class RollingUpdate
             builder.Decide(
                 item,
                 DecisionAction.Stop,
-                $"{item.Reason}, which needs a lease: it is stopped once, because its current run has none"
+                $"{item.Reason}, which needs a lease: it is restarted once, because its current process has no lease"
             );
             return true;
         }
@@ -293,7 +293,7 @@ internal static class RollingUpdate
         var (assignment, spec) = (item.Assignment!, item.Component.Spec);
         if (AutoPorts.Allocate(slot, spec, item.Instance, assignment.AllPorts, builder.Input.State.Settings) is not { } ports)
         {
-            builder.Wait(item, $"{item.Reason}; no port is left on node {slot.Node.Name} in the range of the cluster");
+            builder.Wait(item, $"{item.Reason}; no port is free on node {slot.Node.Name} in the cluster's port range");
             return null;
         }
 

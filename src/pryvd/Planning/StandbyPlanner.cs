@@ -107,7 +107,7 @@ internal static class StandbyPlanner
 
         if (!assignment.HomeMade)
         {
-            return "it gets a standby when its home has been created";
+            return "it gets a standby when its data folder has been created";
         }
 
         if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is { } behind)
@@ -117,7 +117,7 @@ internal static class StandbyPlanner
 
         return Best(builder, assignment, []) is null
             ? "no other node can keep a standby of it"
-            : "it gets a standby with the next plan";
+            : "it will get a standby shortly";
     }
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
@@ -154,7 +154,7 @@ internal static class StandbyPlanner
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
-                    && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) => $"has another {key} than its home",
+                    && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) => $"has a different {key} than the instance's node",
             _ => null,
         };
 

@@ -69,7 +69,7 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         if (component.Spec.EffectiveUpdatePolicy is not { Verify: not null, Canaries: > 0 })
         {
             return remaining == 0 || component.Spec.EffectiveUpdatePolicy.Canaries == 0
-                ? Promote(builder, component, "no instance waits for its canaries")
+                ? Promote(builder, component, "no instance is waiting for a canary")
                 : new UpdateGate(
                     0,
                     $"healthy on {Names(trials)}; 'pryvd component promote {component.Name}' continues, 'pryvd component rollback {component.Name}' rolls back"

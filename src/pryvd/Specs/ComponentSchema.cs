@@ -19,7 +19,7 @@ public static class ComponentSchema
         var schema = new JsonObject
         {
             ["$schema"] = "https://json-schema.org/draft/2020-12/schema",
-            ["title"] = "Component file of pryvd",
+            ["title"] = "pryvd component file",
         };
         foreach (var (key, value) in SpecFields.Document.ToJsonSchema())
         {

@@ -22,7 +22,7 @@ internal static class DigestCheck
             return written == found
                 ? true
                 : throw new StoreException(
-                    $"{path} is damaged: its rows have digest {found}, but were written with {written}. No more requests are answered from it. "
+                    $"{path} is damaged: its rows have digest {found}, but were written with {written}. The node has stopped using it. "
                         + $"Check the disk, then fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(path)!)}"
                 );
         }

@@ -34,7 +34,7 @@ public sealed class StoreException : Exception
             return $"{mount}.";
         }
 
-        return "No more requests are answered from this database, because the latest writes may be lost. "
+        return "The node has stopped using this database, because the latest writes may be lost. "
             + $"Repair the disk and start pryvd again. If the file is damaged: {ResyncAdvice.HowTo(Path.GetDirectoryName(Path.GetFullPath(file))!)}";
     }
 }

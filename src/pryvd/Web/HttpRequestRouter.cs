@@ -61,7 +61,7 @@ internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, Remote
                 http,
                 new Status(
                     StatusCode.NotFound,
-                    $"There is nothing at {http.Request.Path}; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."
+                    $"{http.Request.Path} was not found; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."
                 )
             );
         }

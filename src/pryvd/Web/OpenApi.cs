@@ -53,7 +53,7 @@ internal sealed class OpenApi
             ["responses"] = new JsonObject
             {
                 ["200"] = Response(
-                    method.Streams ? "A message on each line" : "Done",
+                    method.Streams ? "One JSON message per line" : "Done",
                     method.Streams ? JsonApi.LinesContentType : JsonApi.ContentType,
                     SchemaOf(method.Reply)
                 ),

@@ -153,7 +153,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         var backAt = Beats.Now;
         await Nodes.VotersAsync(3);
         await Until.Holds("the grace is over", async () =>
-            (await other.Cli("event", "list")).Ok().Out.Contains("the planned stop is over", StringComparison.Ordinal)
+            (await other.Cli("event", "list")).Ok().Out.Contains("the planned stop has ended", StringComparison.Ordinal)
         );
         Measured("back to the end of the grace", TimeSpan.FromMicroseconds((Beats.Now - backAt) / 1000.0));
         Assert.Equal(

@@ -57,7 +57,7 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         job = await MoveAsync(Full, "--limit", "4MiB/s");
         await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Full) > Megabytes << 17), Timeout);
         Shell.Run("mount", "-o", $"remount,size={Megabytes / 2}m", full);
-        await RequireRolledBackAsync(job, "has no room for the rest");
+        await RequireRolledBackAsync(job, "has no space for the remaining data");
     }
 
     public new void Dispose()

@@ -186,7 +186,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         var logged = 0;
         while (
             await log.ReadLineAsync().WaitAsync(Timeout) is { } line
-            && !line.Contains("entries of the log are missing here", StringComparison.Ordinal)
+            && !line.Contains("log entries were dropped", StringComparison.Ordinal)
         )
         {
             logged += line.Contains("ApplyComponents", StringComparison.Ordinal) ? 1 : 0;

@@ -87,11 +87,11 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[0].Cli("user", "export", "ana", "--to", export)).Ok();
         Assert.Contains(_marker, await File.ReadAllTextAsync(export), StringComparison.Ordinal);
         Assert.True(
-            ApiNode.Log.Contains($"cat user-ana begins in {instance} on {home.Name} for uid 0"),
+            ApiNode.Log.Contains($"cat user-ana is started in {instance} on {home.Name} for uid 0"),
             "nothing of it in the log of the node that was asked"
         );
         Assert.Contains(home.Log.Read(), line =>
-            line.Contains($"cat user-ana begins in {instance} for uid 0", StringComparison.Ordinal)
+            line.Contains($"cat user-ana is started in {instance} for uid 0", StringComparison.Ordinal)
             && line.EndsWith($"on {ApiNode.Name}", StringComparison.Ordinal)
         );
     }

@@ -26,7 +26,7 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.All(before[node.Name], pid => Assert.True(NodeProcesses.IsAlive(pid)));
         await node.StartAsync();
         var found = await Until.Holds("the daemon finds its running instances", () =>
-            Task.FromResult(node.Log.Read().Any(l => l.Contains("was found and keeps running", StringComparison.Ordinal)))
+            Task.FromResult(node.Log.Read().Any(l => l.Contains("is still running and was adopted", StringComparison.Ordinal)))
         );
         Measured("from the answering socket to the runs found again", found);
         Assert.True(found < TimeSpan.FromSeconds(10), "the machine may be busy; the measured time is for the reader");

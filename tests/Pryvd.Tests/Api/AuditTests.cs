@@ -107,7 +107,7 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
         await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None));
         Assert.Contains(
             $"for uid {Libc.EffectiveUser()}",
-            Single("cat secrets begins in diary/0 on n1"),
+            Single("cat secrets is started in diary/0 on n1"),
             StringComparison.Ordinal
         );
     }

@@ -78,7 +78,7 @@ public sealed class ComponentMessagesTests
                 .Instances.Select(instance => instance.Missing)
         );
         world.PutComponent(TestSpec.Create("web", 1));
-        Assert.Equal("is to be removed", Shown(world, 1).Missing);
+        Assert.Equal("is waiting to be removed", Shown(world, 1).Missing);
         world.PutComponent(TestSpec.Create("web", 1), stopped: true);
         Assert.Equal("should stop, but is healthy on n1", Shown(world, 1).Missing);
         world.SetStatus(new InstanceId("web", 1), InstanceState.Stopped);

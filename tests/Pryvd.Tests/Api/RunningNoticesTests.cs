@@ -22,7 +22,7 @@ public sealed class RunningNoticesTests
 
         world.SetStatus(new InstanceId("core", 1), InstanceState.DataLost, "no folder");
         world.SetStatus(new InstanceId("core", 2), InstanceState.Starting);
-        Assert.Equal(["core/1 is data_lost: no folder; 'pryvd component explain core/1' says more."], All(world));
+        Assert.Equal(["core/1 is data_lost: no folder; 'pryvd component explain core/1' shows details."], All(world));
 
         // An occasional failed check is not reported, but the second condition lasts until an operator fixes it.
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, "503");
@@ -35,7 +35,7 @@ public sealed class RunningNoticesTests
         );
         Assert.Equal(
             [
-                $"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd component explain core/1' says more.",
+                $"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd component explain core/1' shows details.",
             ],
             All(world)
         );
@@ -226,7 +226,7 @@ public sealed class RunningNoticesTests
         Assert.Equal(
             (
                 NoticeKind.Run,
-                "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' says why. It runs once as soon as it can."
+                "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' shows why. It runs once as soon as it can."
             ),
             (notice.Kind, notice.Text)
         );

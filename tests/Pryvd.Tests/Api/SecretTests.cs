@@ -97,7 +97,7 @@ public sealed class SecretTests(OneNode cluster) : IClassFixture<OneNode>
         await Node.Vars.SetVarsAsync(TestCalls.Set("node/n8", "kept", $"\"{Value}\"", secret: true), TestCalls.WithDeadline);
         var again = await Node.Vars.SetVarsAsync(TestCalls.Set("node/n8", "kept", $"\"{Value}2\""), TestCalls.WithDeadline);
         Assert.Equal(
-            "kept stays a secret; 'pryvd var set --plain' makes a value readable for everybody.",
+            "kept stays a secret; 'pryvd var set --plain' makes a value readable without --reveal.",
             Assert.Single(again.Notes)
         );
         Assert.True((await Read("node/n8", "kept")).Secret);

@@ -17,7 +17,7 @@ public sealed class SharedFolderTests
         var run = await CliRun.RunAsync(daemon, "backup", "setup", folder.In("backups"));
 
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("Their key is", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Their encryption key is", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("n3 could not be checked", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("error: n2 does not have the backups in", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(SharedFolder.FingerprintOf(folder.In("backups")), Assert.Single(daemon.RequestsOf<FindPlaceRequest>()).Mark);

@@ -55,7 +55,7 @@ public sealed class ComponentImportTests : IDisposable
         Assert.StartsWith("component: db\nimage: db:2\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("\n---\ncomponent: web\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(
-            $"{Path_}:3: attach: has no effect in pryvd; nothing to do\n",
+            $"{Path_}:3: attach: has no effect in pryvd; no action is needed\n",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -248,7 +248,7 @@ public sealed class ComponentImportTests : IDisposable
         await File.WriteAllTextAsync(Path_, "services:\n\tweb:\n");
         var run = await CliRun.RunAsync(null, "component", "import", Path_);
         Assert.Equal((ExitCode.Failed, ""), (run.ExitCode, run.Out.ToString()));
-        Assert.StartsWith($"error: {Path_}:2:1: this is not YAML: found a tab", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith($"error: {Path_}:2:1: invalid YAML: found a tab", run.Error.ToString(), StringComparison.Ordinal);
 
         Assert.Equal(ExitCode.Failed, (await CliRun.RunAsync(null, "component", "import", _folder.In("gone.yaml"))).ExitCode);
         Assert.Equal(ExitCode.WrongUsage, (await CliRun.RunAsync(null, "component", "import")).ExitCode);

@@ -32,7 +32,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
             Assert.Single(_daemon.RequestsOf<ChangeComponentRequest>().Select(request => (request.Target, request.Change)))
         );
         Assert.Equal(
-            "note: The 3 running instances of core restart one after the other, each when the one before is healthy.\n",
+            "note: The 3 running instances of core restart one after the other, each after the previous one is healthy.\n",
             run.Error.ToString()
         );
         Assert.Equal(
@@ -75,7 +75,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         Assert.EndsWith(
             """
             error: The restart of core is halted, because core/1 is crash_loop on n1 (broken).
-            hint: 'pryvd component explain core/1' says why; the others restart when it is healthy, and 'pryvd component pause core' pauses the restart
+            hint: 'pryvd component explain core/1' shows why; the others restart when it is healthy, and 'pryvd component pause core' pauses the restart
 
             """,
             run.Error.ToString(),
@@ -199,7 +199,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         });
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal(
-            (ExitCode.Done, "core is stopped, so nothing restarts; 'pryvd component start core' starts it.\n"),
+            (ExitCode.Done, "core is stopped, so nothing was restarted; 'pryvd component start core' starts it.\n"),
             (run.ExitCode, run.Out.ToString())
         );
     }

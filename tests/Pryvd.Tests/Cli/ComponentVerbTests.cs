@@ -124,7 +124,7 @@ public sealed class ComponentVerbTests : IDisposable
             },
         });
         Assert.Contains(
-            "'pryvd component explain web/0' says what it waits for",
+            "'pryvd component explain web/0' shows what it waits for",
             (await CliRun.RunAsync(daemon, "component", "show", "web")).Out.ToString(),
             StringComparison.Ordinal
         );
@@ -155,8 +155,8 @@ public sealed class ComponentVerbTests : IDisposable
     }
 
     [Theory]
-    [InlineData("core=2", "core/1 gets none of the data of core/0: it begins with an empty folder, and db of its own")]
-    [InlineData("core=3", "core/1 to core/2 get none of the data of core/0: each begins with an empty folder, and db of its own")]
+    [InlineData("core=2", "core/1 gets none of the data of core/0: it starts with an empty folder, and db of its own")]
+    [InlineData("core=3", "core/1 to core/2 get none of the data of core/0: each starts with an empty folder, and db of its own")]
     [InlineData("core=1", "")]
     [InlineData("core=1001", "")]
     public async Task Scale_says_what_new_instances_will_have(string target, string expected)
@@ -225,7 +225,7 @@ public sealed class ComponentVerbTests : IDisposable
             },
         });
         run = await CliRun.RunAsync(daemon, "component", "list");
-        Assert.Contains("core/1 on node n2 is without its data: do this or that", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("core/1 on node n2 has lost its data: do this or that", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     /// <summary>The standby then starts over from the empty folder, so its data is soon lost too.</summary>

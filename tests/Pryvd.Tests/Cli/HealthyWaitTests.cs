@@ -160,7 +160,7 @@ public sealed class HealthyWaitTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.EndsWith("\n1 component applied, 1 changed.\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(
-            "component web is stopped, so none of it runs; 'pryvd component start web' starts it.",
+            "component web is stopped, so no instances are running; 'pryvd component start web' starts it.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -295,7 +295,7 @@ public sealed class HealthyWaitTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Contains(
-            "Component web was deleted before all of it was healthy.",
+            "Component web was deleted before all instances were healthy.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -335,12 +335,12 @@ public sealed class HealthyWaitTests : IDisposable
         var run = new CliRun(daemon) { Clock = new FastClock() };
         Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["component", "apply", Path_, "--yes"]));
         Assert.Contains(
-            "some instances do not become healthy: web/0 is starting.",
+            "some instances are not becoming healthy: web/0 is starting.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "'pryvd component explain web/0' says why and shows its last output",
+            "'pryvd component explain web/0' shows why and shows its last output",
             run.Error.ToString(),
             StringComparison.Ordinal
         );

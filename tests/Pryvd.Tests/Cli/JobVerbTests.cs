@@ -113,7 +113,7 @@ public sealed class JobVerbTests
         var run = await CliRun.RunAsync(daemon, "node", "drain", "n3");
 
         Assert.StartsWith(
-            "core/0  n1  starting\ncore/0  n1  healthy\nn3 is drained: nothing is left there",
+            "core/0  n1  starting\ncore/0  n1  healthy\nn3 is drained: no instances are left on it",
             run.Out.ToString(),
             StringComparison.Ordinal
         );

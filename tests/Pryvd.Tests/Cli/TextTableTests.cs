@@ -51,7 +51,7 @@ public sealed class TextTableTests
                 WHY HERE: placed on node-in-frankfurt-17: it has the fewest instances of the
                 component, and the datacenter has the fewest of them
             registry/1                        pending                       0
-                WHY HERE: it has no node; 'pryvd component explain registry/1' says what it
+                WHY HERE: it has no node; 'pryvd component explain registry/1' shows what it
                 waits for
 
             """,

@@ -29,7 +29,7 @@ public sealed class UsageTests
     [InlineData("status --timeout", "Required argument missing")]
     [InlineData("init --var novalue", "'novalue' is not KEY=VALUE.")]
     [InlineData("init name", "has no argument 'name'")]
-    [InlineData("component scale core three", "write it as in 'pryvd component scale core=3'")]
+    [InlineData("component scale core three", "for example: 'pryvd component scale core=3'")]
     [InlineData("logs core/0 --sinse 1m", "has no option '--sinse'. Did you mean '--since'?")]
     [InlineData("logs core/0 --tail few", "--tail must be a whole number, not 'few'.")]
     [InlineData("job show core", "JOB must be a whole number, not 'core'.")]

@@ -18,7 +18,7 @@ public sealed class UserVerbTests
         );
         var run = await CliRun.RunAsync(daemon, "user", "add", "--component", "core", "--file", file);
         File.Delete(file);
-        Assert.Equal("2500 users are added; 1 already existed and stay where they are.\n", run.Out.ToString());
+        Assert.Equal("2500 users are added; 1 already existed and were not moved.\n", run.Out.ToString());
         Assert.Equal([501, 1_000, 1_000], daemon.RequestsOf<AddUsersRequest>().Select(request => request.Users.Count).Order());
         Assert.Equal(
             (ExitCode.Conflict, true),

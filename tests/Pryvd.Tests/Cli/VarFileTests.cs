@@ -49,7 +49,7 @@ public sealed class VarFileTests
     [InlineData("moon:\n  a: 1", "line 1, column 1: 'moon' is not a valid scope")]
     [InlineData("cluster:\n  a: !secret \"***\"", "line 2, column 3: 'a' is a masked secret")]
     [InlineData("cluster:\n  a: &x 1\n  b: *x", "line 3, column 6: '*x' is a YAML alias")]
-    [InlineData("cluster:\n  a: [1, 2", "this is not YAML")]
+    [InlineData("cluster:\n  a: [1, 2", "invalid YAML")]
     [InlineData("cluster:\n  a: !binary x", "line 2, column 6: the tag !binary is unknown")]
     [InlineData("cluster:\n  a: {b: !secret x}", "!secret must precede the whole value")]
     [InlineData("cluster:\n  a: {b: 1, b: 2}", "line 2, column 13: 'b' appears twice.")]
@@ -57,7 +57,7 @@ public sealed class VarFileTests
     [InlineData("cluster: 5", "line 1, column 10: cluster must contain keys with values.")]
     [InlineData("- a", "line 1, column 1: the file must contain scopes")]
     [InlineData("cluster: {}\n---\ncluster: {}", "there is a second document")]
-    [InlineData("? [a]\n: 1", "a scope or key must be a word.")]
+    [InlineData("? [a]\n: 1", "a scope or key must be a plain string.")]
     public void An_error_is_reported_with_line_and_column(string yaml, string expected)
     {
         var error = Assert.Throws<CliException>(() => VarFile.Read(yaml));

@@ -371,7 +371,7 @@ public sealed class VerbTests
             },
         });
         var run = await CliRun.RunAsync(daemon, "var", "get", "a", "--stale");
-        Assert.Equal("note: this is the node's own copy, 3.5 s old (index 8).\n", run.Error.ToString());
+        Assert.Equal("note: read from this node's local state, 3.5 s old (index 8).\n", run.Error.ToString());
         Assert.Equal("1\n", run.Out.ToString());
     }
 

@@ -127,7 +127,7 @@ public sealed class SourcesTests : IAsyncLifetime
         var listing = await sources.QueryAsync(source, CancellationToken.None);
 
         Assert.Empty(listing.Machines);
-        Assert.Equal("no name server gave an answer", listing.Error);
+        Assert.Equal("no name server responded", listing.Error);
         Assert.Equal(listing.Error, (await sources.QueryAsync(source, CancellationToken.None)).Error);
     }
 

@@ -41,7 +41,7 @@ public sealed class DiskSpaceTrendTests
 
         Assert.Equal(340, disk.FullIn!.Value.TotalMinutes, 1.0);
         Assert.Contains(
-            "at the current rate it is full in 5 h. Most of it: db/0 50 GiB.",
+            "at the current rate it is full in 5 h. Largest use: db/0 50 GiB.",
             disk.ToCondition("n4", "db/0 50 GiB")!.Text,
             StringComparison.Ordinal
         );

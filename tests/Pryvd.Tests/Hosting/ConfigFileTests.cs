@@ -42,8 +42,8 @@ public sealed class ConfigFileTests
     [InlineData("tags: [a]\n", "f:1:7: 'tags' needs names with values (one 'name: value' per line).")]
     [InlineData("name:\n", "f:1:6: 'name' has no value here, or one that is not a string.")]
     [InlineData("peers: [[a]]\n", "f:1:9: 'peers' has no value here, or one that is not a string.")]
-    [InlineData("[a]: b\n", "f:1:1: a key must be a word.")]
-    [InlineData("- a\n", "f:1:1: the file must hold settings, one 'key: value' per line.")]
+    [InlineData("[a]: b\n", "f:1:1: a key must be a plain string.")]
+    [InlineData("- a\n", "f:1:1: the file must contain settings, one 'key: value' per line.")]
     [InlineData("name: &a x\ngroup: *a\n", "f:2:8: 'group' needs one value.")]
     [InlineData("name: x\n---\nname: y\n", "f:2:1: a second YAML document begins here; only one is allowed.")]
     public void An_error_is_reported_with_line_and_column(string text, string expected) =>
@@ -58,7 +58,7 @@ public sealed class ConfigFileTests
     {
         var error = Assert.Single(ConfigFile.Read("f", text).Problems);
 
-        Assert.Contains("not YAML", error.Message);
+        Assert.Contains("invalid YAML", error.Message);
         Assert.Matches(@"^f:\d+:\d+$", error.Where);
     }
 

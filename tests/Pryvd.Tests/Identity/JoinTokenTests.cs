@@ -41,7 +41,7 @@ public sealed class JoinTokenTests
         for (var length = "pryvd1.".Length; length < text.Length; length++)
         {
             var e = Assert.Throws<IdentityException>(() => JoinToken.Parse(text[..length]));
-            Assert.Contains("cut off", e.Message);
+            Assert.Contains("is incomplete", e.Message);
         }
     }
 

@@ -487,7 +487,7 @@ public sealed class SpecFilesTests
     [InlineData("component: a\ncommand: [x]\ncount: 1\ncount: 2", 4, 1, "duplicate key 'count'")]
     [InlineData("component: &a a\ncommand: [*a]", 1, 12, "tags (!), anchors (&) and aliases (*)")]
     [InlineData("component: !x a", 1, 12, "tags (!), anchors (&) and aliases (*)")]
-    [InlineData("component: [", 2, 1, "this is not YAML")]
+    [InlineData("component: [", 2, 1, "invalid YAML")]
     [InlineData("component: [[[[[[[[[]]]]]]]]]", 1, 19, "nested more than 8 levels deep")]
     public void An_error_is_reported_with_its_position_and_a_fix(string yaml, int line, int column, string part)
     {

@@ -90,7 +90,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
 
         throw new ArtifactException(
             $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {(failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {candidates.Count} peers has it")}. "
-                + "If no node has it any more, apply the component again from the machine that has its file."
+                + "If no node stores the artifact any more, apply the component again from the machine that has the artifact file."
         );
     }
 

@@ -73,7 +73,7 @@ public sealed class ArtifactWriter : IDisposable
         {
             Restart();
             throw new ArtifactException(
-                $"More bytes arrived for the artifact {_sha256[..12]} than the {_size} that were announced; nothing was kept.",
+                $"The artifact {_sha256[..12]} is larger than its declared size of {_size} bytes and was discarded.",
                 isPermanent: true
             );
         }

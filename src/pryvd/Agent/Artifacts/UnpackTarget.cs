@@ -109,7 +109,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         var segments = name.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
         if (segments.Contains(".."))
         {
-            throw Rejected(name, "its name leads out of the folder");
+            throw Rejected(name, "its path points outside the target folder");
         }
 
         return
@@ -184,7 +184,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         {
             throw Rejected(
                 name,
-                $"it is a link to '{Sanitize(target)}', which leads out of the folder or has '..' in the middle"
+                $"it is a link to '{Sanitize(target)}', which points outside the target folder or has '..' in the middle"
             );
         }
     }

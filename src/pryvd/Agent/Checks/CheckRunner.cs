@@ -180,7 +180,7 @@ internal sealed class CheckRunner(
             try
             {
                 return await driver.FindPortConflictAsync(run.Instance, run.Run, port, _stop.Token) is { } otherProcess
-                    ? $"port {port} belongs to {otherProcess}, which was there before this instance"
+                    ? $"port {port} belongs to {otherProcess}, which was already running before this instance started"
                     : null;
             }
             catch (DriverException)

@@ -63,7 +63,7 @@ public sealed partial class AgentCore
                 .RedactorFor(assignment, _self, _assignments.Epoch, configuration)
                 .Redact(reason),
             { Assignment: { } assignment } when !Configuration.IsNeededBy(assignment.Spec) => reason,
-            _ => "the reason will be shown once the instance's variables have been read",
+            _ => "the instance's variables have not been read yet",
         };
 
     /// <summary>

@@ -345,7 +345,7 @@ public sealed partial class AgentCore
             { Assignment.IsStandIn: true } => "the stand-in is no longer needed",
             { Current: { } current } when current.Run != run => "a newer process exists",
             _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
-            _ when runtime.RunToRestart == run => "a restart of only this part was requested",
+            _ when runtime.RunToRestart == run => "a restart of this part was requested",
             { Current: { } current } when !runtime.BelongsToAssignment(current) => "it was assigned to this node again",
             { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>
                 "its role changed",

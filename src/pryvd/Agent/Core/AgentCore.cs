@@ -276,7 +276,7 @@ public sealed partial class AgentCore
         Change(run.Instance, f => f.WithAlive(run) with { AdoptedRun = isNew ? run.Run : f.AdoptedRun });
         if (isNew)
         {
-            Log(false, $"{run.Instance}: run {run.Run} (pid {run.Pid}) was found and keeps running.");
+            Log(false, $"{run.Instance}: run {run.Run} (pid {run.Pid}) is still running and was adopted.");
         }
     }
 
@@ -294,7 +294,7 @@ public sealed partial class AgentCore
     {
         if (_isListed || _isListing)
         {
-            Log(true, $"Listing all runs on this node again: {reason}");
+            Log(true, $"Rescanning the processes of this node's instances: {reason}");
         }
 
         (_isListed, _isListing, _listAtMs) = (false, false, _nowMs + ListRetryMs);

@@ -142,7 +142,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         if (Libc.EffectiveUser() == 0 && FileStat.FromPath(folder) is { IsFolder: false, Owner: not 0 })
         {
             throw new IOException(
-                $"{folder} is a link that an earlier program of the instance created, and pryvd does not follow it. Delete the link."
+                $"{folder} is a symbolic link that the instance created earlier, and pryvd does not follow it. Delete the link."
             );
         }
     }
@@ -227,9 +227,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
 
         return marker?.Job >= assignment.HomeJob
-            ? $"{folder} is from an old disk that this node restarted with, and newer data may exist. Continue {assignment.Instance} {(assignment.Standby is null ? "" : $"from its standby with 'pryvd component failover {assignment.Instance}', ")}"
+            ? $"{folder} is on a disk that was restored from an old image, and newer data may exist. Continue {assignment.Instance} {(assignment.Standby is null ? "" : $"from its standby with 'pryvd component failover {assignment.Instance}', ")}"
                 + $"from its last backup with 'pryvd backup restore {assignment.Instance}', or from this data with 'pryvd component adopt {assignment.Instance} --from {folder}'."
-            : $"{folder} {(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {assignment.HomeJob} moved the data here")}. Bring the folder or its disk back and {assignment.Instance} continues; or give it another folder of this node with "
+            : $"{folder} {(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {assignment.HomeJob} moved the data here")}. Restore the folder or mount its disk, and {assignment.Instance} continues; or use another folder on this node with "
                 + $"'pryvd component adopt {assignment.Instance} --from FOLDER', restore a backup with 'pryvd backup restore {assignment.Instance}', or start it empty with 'pryvd component forget-data {assignment.Instance}'.";
     }
 

@@ -19,7 +19,7 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
             return SystemUser.Find(name) is { } user
                 ? new UserAccount(user.Name, user.Uid, user.Gid)
                 : throw new IOException(
-                    $"There is no user {name} on this node. Create it ('useradd --system {name}'), or name another in the component file."
+                    $"There is no user {name} on this node. Create it ('useradd --system {name}'), or set another user in the component file."
                 );
         }
     }

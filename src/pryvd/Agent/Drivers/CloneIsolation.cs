@@ -41,7 +41,7 @@ internal sealed class CloneIsolation(AgentPaths paths)
         {
             throw new DriverException(
                 "The guard of this node is older than its daemon and cannot isolate clones. "
-                    + "Restart pryvd-guard when its leased instances may stop."
+                    + "Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
             );
         }
     }

@@ -66,7 +66,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         )
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or reboot the node: 'pryvd node roll --reboot'."
+                "The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard at a time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll --reboot'."
             );
         }
 
@@ -76,7 +76,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         )
         {
             throw new DriverException(
-                $"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard when its leased instances may stop, or reboot the node: 'pryvd node roll --reboot'."
+                $"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard at a time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll --reboot'."
             );
         }
 
@@ -193,7 +193,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (connection.Version < GuardFrames.WithContainers && command.Inside is not null)
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard when its leased instances may stop."
+                "The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
             );
         }
 
@@ -208,7 +208,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (connection.Version < GuardFrames.WithInput && command.Input is not null)
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard when its leased instances may stop."
+                "The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
             );
         }
 
@@ -375,7 +375,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             run is { Container.Length: > 0, Pid: > 0, End: null }
             && run.Run == inside.Run
             && GuardMessages.IdOf(run) == inside.Instance
-        ) ?? throw new DriverException($"{inside.Instance} does not run in a container now.");
+        ) ?? throw new DriverException($"{inside.Instance} is not running in a container.");
 
     private Task<GuardReply> LeaseAsync(InstanceId instance, long run, long endBootMs, bool shorten, CancellationToken ct) =>
         CallAsync(

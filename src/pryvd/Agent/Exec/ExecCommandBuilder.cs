@@ -83,7 +83,7 @@ internal static class ExecCommandBuilder
             run.Instance == assignment.Instance && run is { End: null, IsStarting: false, HasProcessExited: false }
         )
             ?? throw Errors.Conflict(
-                $"{assignment.Instance} is not running, so it has no container to run a program in. 'pryvd component explain {assignment.Instance.Parent}' says why, and 'pryvd logs {assignment.Instance}' shows its last output."
+                $"{assignment.Instance} is not running, so it has no container to run a program in. 'pryvd component explain {assignment.Instance.Parent}' shows why, and 'pryvd logs {assignment.Instance}' shows its last output."
                     + $" After 'pryvd component stop {assignment.Instance.Component}', exec starts a fresh container with its image and data."
             );
 
@@ -103,7 +103,7 @@ internal static class ExecCommandBuilder
         if (!Directory.Exists(home))
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} has no folder on node {context.Self.Name} yet; 'pryvd component explain {assignment.Instance.Parent}' says what it waits for."
+                $"{assignment.Instance} has no folder on node {context.Self.Name} yet; 'pryvd component explain {assignment.Instance.Parent}' shows what it waits for."
             );
         }
 

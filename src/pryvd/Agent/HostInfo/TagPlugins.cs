@@ -83,7 +83,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         {
             Warn(
                 folder,
-                $"The folder {folder} of tag plugins cannot be read: {failure.Message} Their last results stay in effect."
+                $"The tag plugin folder {folder} cannot be read: {failure.Message} Their last results stay in effect."
             );
             return [.. _results.Keys];
         }

@@ -333,7 +333,7 @@ internal sealed class NodeImages(string? enginePath)
         if (Text(image, "Architecture") is { Length: > 0 } architecture && architecture != own)
         {
             throw new EngineException(
-                $"it is for {architecture} processors, and this node has {own}. Keep {spec.Name} away from here with a constraint, or build it for {own}."
+                $"it is for {architecture} processors, and this node has {own}. Keep {spec.Name} off this node with a constraint, or build it for {own}."
             );
         }
     }

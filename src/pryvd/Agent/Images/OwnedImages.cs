@@ -37,7 +37,7 @@ internal sealed class OwnedImages(AgentPaths paths)
     public static PeriodicTask Cleanup(AgentContext parts)
     {
         var images = new OwnedImages(parts.Self.Paths);
-        return new PeriodicTask("the removal of pulled images", CleanupInterval, cancel => Task.Run(Run, cancel))
+        return new PeriodicTask("removing unused images", CleanupInterval, cancel => Task.Run(Run, cancel))
         {
             DelaysFirstRun = true,
         };

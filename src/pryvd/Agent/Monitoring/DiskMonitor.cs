@@ -82,7 +82,7 @@ internal sealed class DiskMonitor(NodeHost host)
         {
             return new(
                 NodeConditionKind.DiskFull,
-                $"The disk of {Name} is full for the node's log: {writeError} The node then resumes automatically."
+                $"The disk of {Name} has no space left for the Raft log: {writeError} The node then resumes automatically."
             );
         }
 

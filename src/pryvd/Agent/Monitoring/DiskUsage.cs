@@ -70,7 +70,7 @@ internal sealed class DiskUsage(AgentPaths paths)
                 CopyRole.Standby => "standbys",
                 CopyRole.Staging => "temporary copies for jobs",
                 CopyRole.Orphaned => "orphaned folders",
-                _ => "former homes of instances",
+                _ => "old data folders of instances",
             }
         );
 

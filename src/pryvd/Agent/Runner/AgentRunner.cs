@@ -73,7 +73,7 @@ internal sealed class AgentRunner(
             FollowStateAsync(),
             _removal.RunAsync(_stop.Token),
             FollowDriverAsync(),
-            Repeat(new PeriodicTask("the measurement of this node", MeasureInterval, _ => MeasureAsync())),
+            Repeat(new PeriodicTask("collecting this node's resource usage", MeasureInterval, _ => MeasureAsync())),
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
             RunWithRestart("deleting unused versions", effectRunner.PruneVersionsAsync),

@@ -214,7 +214,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                     effect,
                     cleanUp.Instance,
                     () => CleanUp(cleanUp),
-                    $"the remains of {cleanUp.Instance} could not be cleaned up"
+                    $"the leftover files of {cleanUp.Instance} could not be cleaned up"
                 );
                 break;
             case AgentEffect.CreateFolder folder:

@@ -157,7 +157,7 @@ internal sealed class RemovedUserCleaner(
 
     /// <summary>Tells the operator to delete user data manually, for a component without a 'delete' hook.</summary>
     public static string ManualDeletionMessage(Assignment assignment, IReadOnlyList<UserTombstone> users) =>
-        $"{assignment.Instance} has data of {FormatNames(users)}, who had left; {assignment.Instance.Component} has no delete hook, so delete that data manually";
+        $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved away; {assignment.Instance.Component} has no delete hook, so delete that data manually";
 
     /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
     /// <param name="marker">Supplies the age of the data. Null if the age is unknown.</param>
@@ -188,7 +188,7 @@ internal sealed class RemovedUserCleaner(
         if (marker is null)
         {
             return (
-                $"its age is unknown, and {(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster does not remember all users who have left {assignment.Instance}")}",
+                $"its age is unknown, and {(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster no longer records all users who were removed from {assignment.Instance}")}",
                 ""
             );
         }
@@ -196,7 +196,7 @@ internal sealed class RemovedUserCleaner(
         if (isForgotten && (marker.Given.Length == 0 || !canDelete || !canList))
         {
             return (
-                $"it is so old that the cluster does not remember who has left {assignment.Instance} since{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {assignment.Instance.Component} their data cannot be deleted before it serves")}",
+                $"it is so old that the cluster no longer records which users were removed from {assignment.Instance} since then{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {assignment.Instance.Component} their data cannot be deleted before it serves")}",
                 ""
             );
         }

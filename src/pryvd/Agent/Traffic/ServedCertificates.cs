@@ -36,7 +36,7 @@ internal sealed class ServedCertificates
     public IReadOnlyList<NodeWarning> Expiring => _expiring;
 
     public PeriodicTask Periodic(AgentContext context, Task ended) =>
-        new("the check of HTTPS certificates", Interval, _ => CheckProxiesAsync(context, ended));
+        new("checking HTTPS certificates", Interval, _ => CheckProxiesAsync(context, ended));
 
     private async Task CheckProxiesAsync(AgentContext context, Task ended)
     {

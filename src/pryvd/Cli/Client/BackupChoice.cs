@@ -43,7 +43,7 @@ internal sealed class BackupChoice
             : matches.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + MaxClockSkew).FirstOrDefault()
                 ?? throw new CliException(
                     ExitCode.NotFound,
-                    $"There is no such backup of {subject}.",
+                    $"No matching backup exists of {subject}.",
                     $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete one"
                 );
     }

@@ -26,7 +26,7 @@ internal sealed class BackupLocationOptions
     public Option<string> Location { get; } =
         new("--place")
         {
-            Description = $"Where the backups are, when there is no cluster to ask ({LocationVariable})",
+            Description = $"Backup location, for use without a cluster ({LocationVariable})",
             HelpName = "PLACE",
         };
 

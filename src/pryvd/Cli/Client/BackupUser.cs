@@ -47,7 +47,7 @@ internal sealed class BackupUser
             (null, null) => throw CliException.Usage("Specify an instance, or a user with --user."),
             (null, { } named) => named,
             (_, null) => SubjectOf(call, copies),
-            _ => throw CliException.Usage("Name an instance or a user, not both at once."),
+            _ => throw CliException.Usage("Specify an instance or a user, not both."),
         };
 
     private string SubjectOf(Call call, IReadOnlyList<StoredBackup> copies) =>

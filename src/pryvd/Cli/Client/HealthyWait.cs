@@ -102,7 +102,7 @@ internal sealed class HealthyWait(Call call)
     {
         if (now.GetValueOrDefault(name) is not { } found)
         {
-            throw new CliException(ExitCode.NotFound, $"Component {name} was deleted before all of it was healthy.");
+            throw new CliException(ExitCode.NotFound, $"Component {name} was deleted before all instances were healthy.");
         }
 
         if (version == 0 || found.Version == version)
@@ -112,7 +112,7 @@ internal sealed class HealthyWait(Call call)
 
         throw new CliException(
             ExitCode.Conflict,
-            $"Version {version} of {name} was replaced by version {found.Version} before all of it was healthy.",
+            $"Version {version} of {name} was replaced by version {found.Version} before all instances were healthy.",
             $"'pryvd component show {name}' shows what runs now"
         );
     }
@@ -123,7 +123,7 @@ internal sealed class HealthyWait(Call call)
         {
             Report.Note(
                 call.Terminal,
-                $"component {component.Name} is stopped, so none of it runs; 'pryvd component start {component.Name}' starts it."
+                $"component {component.Name} is stopped, so no instances are running; 'pryvd component start {component.Name}' starts it."
             );
         }
 
@@ -182,7 +182,7 @@ internal sealed class HealthyWait(Call call)
         if (updates["paused"].FirstOrDefault() is { } paused)
         {
             throw CliException.Failed(
-                $"The change is made, but updates of {paused.Name} are paused: {Sentence.WithPeriod(paused.Update.Detail)}"
+                $"The change was applied, but updates of {paused.Name} are paused: {Sentence.WithPeriod(paused.Update.Detail)}"
             );
         }
 
@@ -192,8 +192,8 @@ internal sealed class HealthyWait(Call call)
         _halted = halted is null ? null : _halted ?? Deadline.In(HaltGracePeriod);
         return _halted is { IsExpired: true }
             ? throw CliException.Failed(
-                $"The change is made, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
-                $"'pryvd component explain {halted!.Split(' ')[0]}' says why and shows its last output; then apply a corrected file"
+                $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
+                $"'pryvd component explain {halted!.Split(' ')[0]}' shows why and shows its last output; then apply a corrected file"
             )
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
     }
@@ -217,22 +217,22 @@ internal sealed class HealthyWait(Call call)
         {
             throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked
                 ? CliException.Failed(
-                    $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.",
+                    $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
                     $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows every node"
                 )
                 : CliException.Failed(
-                    $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.",
-                    $"'pryvd component explain {missing[0].Id}' says why and shows its last output; {(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' lets it try again" : "the cluster keeps retrying")}"
+                    $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
+                    $"'pryvd component explain {missing[0].Id}' shows why and shows its last output; {(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' retries it" : "the cluster keeps retrying")}"
                 );
         }
     }
 
-    private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : "The change is made, but ";
+    private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : "The change was applied, but ";
 
     private CliException TimedOut(List<Component> components, List<Instance> missing) =>
         CliException.Failed(
             $"{ErrorPrefix}{(call.Timeout is { } timeout ? $"after {DurationText.Format(timeout)}" : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
-            $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' says what it waits for, --timeout waits longer, --detach does not wait"
+            $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it waits for, --timeout waits longer, --detach does not wait"
         );
 
     private string Names(List<Instance> missing) =>

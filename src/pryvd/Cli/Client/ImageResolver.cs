@@ -149,7 +149,7 @@ internal sealed class ImageResolver(Call call)
     {
         var change = found.PresentId switch
         {
-            "" => "is new to the cluster",
+            "" => "is not in the cluster yet",
             var id when id == found.ImageId => "has not changed",
             var id => $"has changed: {Short(id)} -> {Short(found.ImageId)}",
         };

@@ -42,7 +42,7 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && _job is not null)
             {
                 throw CliException.Failed(
-                    $"Job {id} is still under way: {JobFormatter.Status(_job)}",
+                    $"Job {id} is still running: {JobFormatter.Status(_job)}",
                     $"the job continues; 'pryvd job watch {id}' follows it"
                 );
             }

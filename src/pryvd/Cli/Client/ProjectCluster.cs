@@ -149,7 +149,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         }
 
         throw CliException.Failed(
-            $"{component} cannot be made ready on this node{(instance is { Detail.Length: > 0 } ? $": {instance.Detail}" : "")}",
+            $"{component} cannot be prepared on this node{(instance is { Detail.Length: > 0 } ? $": {instance.Detail}" : "")}",
             "the project was not stopped; correct the file and try again"
         );
     }

@@ -60,7 +60,7 @@ internal sealed class ProjectTakeOver : IDisposable
             ? new ProjectTakeOver(call, node, folder, lockFile)
             : throw new CliException(
                 ExitCode.Conflict,
-                "Another take-over is under way on this node.",
+                "Another take-over is in progress on this node.",
                 $"'tail -f {folder.Log}' follows it"
             );
     }

@@ -96,7 +96,7 @@ internal sealed class RestartWait(Call call, string name)
         var what = missing is null ? now.Update?.Detail ?? "its state is unknown" : ComponentFormatter.Missing(missing);
         return CliException.Failed(
             $"The restart of {name} is halted, because {(_step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "")}",
-            $"'pryvd component explain {what.Split(' ')[0]}' says why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart"
+            $"'pryvd component explain {what.Split(' ')[0]}' shows why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart"
         );
     }
 }

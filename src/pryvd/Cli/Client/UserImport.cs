@@ -95,7 +95,7 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
         if (error.Length > 0 || UserName.Parse(fields[0], out error) is null)
         {
             throw CliException.Failed(
-                $"{file}, line {_line}: {error}. {_added + _existing} users before it are in place.",
+                $"{file}, line {_line}: {error}. {_added + _existing} users on earlier lines were added.",
                 "fix the line and run the command again; users that were already added are skipped"
             );
         }
@@ -145,7 +145,7 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
             call.Terminal.Error.Write("\r\u001b[K");
         }
 
-        var known = _existing == 0 ? "" : $"; {_existing} already existed and stay where they are";
+        var known = _existing == 0 ? "" : $"; {_existing} already existed and were not moved";
         call.Output.Print(new JsonObject { ["added"] = _added, ["known"] = _existing }, $"{_added} users are added{known}.");
         if (_conflicts.Count > 0)
         {

@@ -106,7 +106,7 @@ internal sealed class ContextFile
         );
 
     private string RequirePath() =>
-        _path ?? throw CliException.Failed("There is no home folder to keep contexts in: HOME is not set.");
+        _path ?? throw CliException.Failed("Contexts cannot be stored, because HOME is not set.");
 
     private static string? PathOf(Terminal terminal)
     {

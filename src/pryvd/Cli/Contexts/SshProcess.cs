@@ -24,7 +24,7 @@ internal static class SshProcess
         catch (Win32Exception)
         {
             throw CliException.Failed(
-                "There is no ssh on this machine.",
+                "ssh is not installed on this machine.",
                 "install OpenSSH; on Windows it is an optional feature"
             );
         }

@@ -94,7 +94,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
         if (!IsJson && info is { Stale: true })
         {
             var age = info.AgeMs < 0 ? "of unknown age" : $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} old";
-            Report.Note(terminal, $"this is the node's own copy, {age} (index {info.AppliedIndex}).");
+            Report.Note(terminal, $"read from this node's local state, {age} (index {info.AppliedIndex}).");
         }
     }
 

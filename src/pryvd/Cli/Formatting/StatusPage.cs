@@ -33,7 +33,7 @@ internal sealed class StatusPage(Terminal terminal)
         if (status.State == "stopped" || (status.Problem != "" && status.State != "joining"))
         {
             Alarm(
-                $"STOPPED  {(status.Problem == "" ? "this node has stopped taking part; see 'journalctl -u pryvd'" : status.Problem)}"
+                $"STOPPED  {(status.Problem == "" ? "this node has stopped participating in the cluster; see 'journalctl -u pryvd'" : status.Problem)}"
             );
         }
         else if (status.State == "joining")
@@ -68,7 +68,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
         else if (status.State != "new" && status.Leader == "")
         {
-            Alarm("NO LEADER  an election is under way; if this persists, the members cannot reach each other.");
+            Alarm("NO LEADER  an election is in progress; if this persists, the members cannot reach each other.");
         }
     }
 
@@ -120,7 +120,7 @@ internal sealed class StatusPage(Terminal terminal)
                 "upstream",
                 upstream.Name == ""
                     ? "NONE"
-                    : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} steps to a member")}"
+                    : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} hops from a member")}"
             );
         }
 
@@ -139,7 +139,7 @@ internal sealed class StatusPage(Terminal terminal)
     {
         var behind = status.CommitIndex - status.AppliedIndex;
         return behind <= 0
-            ? $"{status.AppliedIndex}, all that is committed is applied"
+            ? $"{status.AppliedIndex}, all committed entries are applied"
             : $"{status.AppliedIndex} applied of {status.CommitIndex} committed, {behind} to go";
     }
 

@@ -14,12 +14,12 @@ internal static class RootHelp
         ("Workloads", ["component", "route", "https", "network", "traffic", "user", "logs", "exec"]),
         ("Set", ["var", "notify"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
-        ("The daemon and this tool", ["context", "run", "guard", "check-config", "completion", "version"]),
+        ("Daemon and CLI", ["context", "run", "guard", "check-config", "completion", "version"]),
     ];
 
     public static int Print(RootCommand root, TextWriter output)
     {
-        output.WriteLine("pryvd: a cluster that remembers. One program is daemon and command line.");
+        output.WriteLine("pryvd runs stateful services on a cluster of machines. This program is both the daemon and the CLI.");
         output.WriteLine("\nUsage: pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]      pryvd NOUN --help shows details");
         foreach (var (title, names) in _groups)
         {

@@ -93,7 +93,7 @@ internal static class UsageError
         }
 
         return NumberError(parsed)
-            ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
+            ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line is invalid.");
     }
 
     /// <summary>Replaces the parser's message about an invalid integer, which would name a .NET type.</summary>
@@ -123,7 +123,7 @@ internal static class UsageError
 
     private static string SeeExample(ParseResult parsed) =>
         parsed.CommandResult.Command is Verb { Examples: [var example, ..] }
-            ? $"write it as in '{example}'; {SeeHelp(parsed)}"
+            ? $"for example: '{example}'; {SeeHelp(parsed)}"
             : SeeHelp(parsed);
 
     public static string SeeHelp(ParseResult parsed) => $"see '{PathOf(parsed)} --help'";

@@ -25,7 +25,7 @@ internal sealed class VarFileReader(string yaml)
         }
         catch (YamlException e)
         {
-            throw ErrorAt(e.Start, $"this is not YAML: {e.Message}");
+            throw ErrorAt(e.Start, $"invalid YAML: {e.Message}");
         }
 
         return _assignments;
@@ -125,7 +125,7 @@ internal sealed class VarFileReader(string yaml)
         {
             if (!_parser.TryConsume<Scalar>(out var key))
             {
-                throw ErrorAt(_parser.Current!.Start, "a scope or key must be a word.");
+                throw ErrorAt(_parser.Current!.Start, "a scope or key must be a plain string.");
             }
 
             readValue(key);

@@ -80,7 +80,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         {
             if (!parser.TryConsume<Scalar>(out var key))
             {
-                throw errorAt(parser.Current!.Start, "a name inside a value must be a word.");
+                throw errorAt(parser.Current!.Start, "a key inside a value must be a plain string.");
             }
 
             if (!map.TryAdd(key.Value, Read(depth + 1)))

@@ -34,7 +34,7 @@ internal static class BackupSetup
         var schedule = new Option<string>("--schedule")
         {
             Description =
-                $"When automatic backups run: five cron fields, in UTC; 'none' for never [default for a new location: {BackupSettings.DefaultSchedule}]",
+                $"When automatic backups run: a five-field cron expression, in UTC; 'none' for never [default for a new location: {BackupSettings.DefaultSchedule}]",
             HelpName = "CRON",
         };
         var keep = new Option<string>("--keep")
@@ -332,7 +332,7 @@ internal static class BackupSetup
             ? [$"Backups are stored in {location}."]
             :
             [
-                $"Backups go to {location}. Their key is",
+                $"Backups are stored in {location}. Their encryption key is",
                 $"  {newKey}",
                 "The cluster stores the key encrypted. Also keep the key in a safe place outside the cluster: if the cluster is lost, the backups cannot be read without the key.",
             ];
@@ -342,7 +342,7 @@ internal static class BackupSetup
             "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
             BackupSettings.DefaultSchedule =>
                 "All data is backed up each night at 3:00 UTC; --schedule changes the time, and 'pryvd backup create' starts a backup now.",
-            _ => $"All data is saved automatically at '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
+            _ => $"All data is backed up on the schedule '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
         call.Output.Print(
             json,

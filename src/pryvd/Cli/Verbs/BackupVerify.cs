@@ -17,7 +17,7 @@ internal static class BackupVerify
         var detach = JobStart.Detach();
         return new Verb(
             "verify",
-            "Test whether a backup can be restored: fetch all of it beside the instance, check it, and delete the fetched copy",
+            "Test whether a backup can be restored: restore it to a temporary folder, check it, and delete that folder",
             "pryvd backup verify core/1",
             "pryvd backup verify --user ana"
         )

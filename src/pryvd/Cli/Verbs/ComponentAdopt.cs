@@ -50,7 +50,7 @@ internal static class ComponentAdopt
             call.Output.Print(
                 ComponentForgetData.ToJson(name, reply),
                 Visible.Sanitize(
-                    $"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."
+                    $"{name} now uses the data from {folder}, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."
                 )
             );
         });

@@ -71,6 +71,6 @@ internal static class ComponentFailover
 
         return standby is null
             ? $"{Visible.Sanitize(name)} has no standby to fail over to."
-            : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. What it wrote since is lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both may write: confirm only when it is off." : "")}";
+            : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. Later writes are lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both may write: confirm only when it is off." : "")}";
     }
 }

@@ -34,7 +34,7 @@ internal static class ComponentForgetData
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{Visible.Sanitize(name)} will begin with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(recovery is null ? "" : $" Some of it can still be recovered: {recovery}.")}"
+                $"{Visible.Sanitize(name)} will start with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(recovery is null ? "" : $" Some of it can still be recovered: {recovery}.")}"
             );
             var reply = await Decide(
                 call,
@@ -48,7 +48,7 @@ internal static class ComponentForgetData
             var aside = reply.PutAside == "" ? "" : $" Existing files without a marker file have been moved to {reply.PutAside}.";
             call.Output.Print(
                 ToJson(name, reply),
-                Visible.Sanitize($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}")
+                Visible.Sanitize($"{name} starts with an empty folder, {reply.Folder} on node {reply.Node}.{aside}")
             );
         });
     }

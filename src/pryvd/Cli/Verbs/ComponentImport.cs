@@ -165,7 +165,7 @@ internal static class ComponentImport
         }
 
         throw CliException.Usage(
-            "Only compose files, or only units of systemd, can be given together.",
+            "Compose files and systemd units cannot be imported in one command.",
             "import the other files separately"
         );
     }

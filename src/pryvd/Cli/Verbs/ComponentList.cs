@@ -64,7 +64,7 @@ internal static class ComponentList
                         .Where(instance => instance.State == "data_lost")
                 )
                 {
-                    Report.Note(call.Terminal, $"{lost.Id} on node {lost.Node} is without its data: {lost.Detail}");
+                    Report.Note(call.Terminal, $"{lost.Id} on node {lost.Node} has lost its data: {lost.Detail}");
                 }
             }
 

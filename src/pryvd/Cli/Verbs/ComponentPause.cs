@@ -16,7 +16,7 @@ internal static class ComponentPause
         {
             name,
         }.WithAction(globals, call =>
-            ComponentChange.Run(call, call.Value(name), "pause", "gets no new version now; its instances keep running")
+            ComponentChange.Run(call, call.Value(name), "pause", "is paused; its instances keep running")
         );
     }
 }

@@ -77,7 +77,7 @@ internal static class ComponentRestart
                     name,
                     Change,
                     "is unreachable",
-                    $"it restarts when its node is back, and 'pryvd component explain {name}' says what is wrong"
+                    $"it restarts when its node is back, and 'pryvd component explain {name}' shows what is wrong"
                 )
                 : ComponentChange.Run(call, name, Change, Outcome)
         );
@@ -104,8 +104,8 @@ internal static class ComponentRestart
         if (running == 0)
         {
             var (outcome, next) = component.Stopped
-                ? ("is stopped, so nothing restarts", $"'pryvd component start {name}' starts it")
-                : ("has no running instance, so nothing restarts", $"'pryvd component show {name}' shows why");
+                ? ("is stopped, so nothing was restarted", $"'pryvd component start {name}' starts it")
+                : ("has no running instance, so nothing was restarted", $"'pryvd component show {name}' shows why");
             await ComponentChange.Run(call, name, Change, outcome, next);
             return;
         }
@@ -148,7 +148,7 @@ internal static class ComponentRestart
         }
 
         return isRolling
-            ? $"The {running} running instances of {component} restart one after the other, each when the one before is healthy."
+            ? $"The {running} running instances of {component} restart one after the other, each after the previous one is healthy."
             : $"All {running} running instances of {component} restart at the same time. The component is unavailable meanwhile.";
     }
 }

@@ -133,7 +133,7 @@ internal static class ComponentRollback
         var ages = restorable.Select(instance =>
             $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, {Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
         );
-        await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nWhat was written since is put aside for a day.");
+        await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nThe current data is kept as a separate copy for a day.");
         return [.. restorable.Select(instance => instance.Id)];
     }
 }

@@ -66,7 +66,7 @@ internal static class ComponentScale
                     new Dictionary<string, long> { [name] = reply.Versions[0] }
                 );
             var isRunning = found.Any(component => !component.Stopped);
-            var health = isRunning ? "all are healthy" : "none runs, since it is stopped";
+            var health = isRunning ? "all are healthy" : "none is running, because the component is stopped";
             var how = call.Value(detach) ? $"'pryvd component show {name}' shows the progress" : health;
             call.Output.Print(
                 ApplyFlow.ToJson(reply, isRunning),
@@ -104,7 +104,7 @@ internal static class ComponentScale
             count == spec.Count + 1,
             spec.Parts.Where(part => part.Folders.Count > 0).Select(part => part.Name).ToList()
         );
-        return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} none of the data of {spec.Name}/0: {(isOne ? "it begins" : "each begins")} with an empty folder"
+        return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} none of the data of {spec.Name}/0: {(isOne ? "it starts" : "each starts")} with an empty folder"
             + $"{(parts.Count == 0 ? "" : $", and {string.Join(", ", parts)} of its own")}, or continues with its own earlier data if it existed before. "
             + "For copies of the same data, set 'replicas' in the component file; for a stateless component, set 'home: anywhere'.";
     }

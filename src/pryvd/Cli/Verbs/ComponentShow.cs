@@ -74,7 +74,7 @@ internal static class ComponentShow
                     instance.Detail,
                     instance.Restarts is { } last ? $"{call.Output.Time(last.LastMs)}: {last.Last}" : "",
                     instance.Node == ""
-                        ? $"it has no node; 'pryvd component explain {instance.Id}' says what it waits for"
+                        ? $"it has no node; 'pryvd component explain {instance.Id}' shows what it waits for"
                         : instance.Reason,
                 ]);
             }

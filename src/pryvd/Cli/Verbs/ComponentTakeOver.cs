@@ -30,7 +30,7 @@ internal static class ComponentTakeOver
         var yes = Flags.Yes();
         return new Verb(
             "take-over",
-            "Bring a running compose project of this machine into the cluster, with its data",
+            "Migrate a compose project that runs on this machine into the cluster, with its data",
             "pryvd component take-over compose.yaml",
             "pryvd component take-over wiki.yaml --project docs --yes"
         )

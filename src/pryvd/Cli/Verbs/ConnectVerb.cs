@@ -22,7 +22,7 @@ internal static class ConnectVerb
         return verb.WithAction(globals, async call =>
         {
             var output = JoinedPipe.Output(
-                call.Terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal.")
+                call.Terminal.Pipe ?? throw CliException.Usage("This command is for internal use and cannot write to a terminal.")
             );
             await using var daemon = await OpenAsync(call);
             await await Task.WhenAny(

@@ -12,7 +12,7 @@ internal static class ExecVerb
         var instance = new Argument<string>("INSTANCE")
         {
             Description =
-                "An instance or one of its parts, shortened as far as it is unambiguous: wiki, wiki/0, wiki/db or wiki/0/db",
+                "An instance or one of its parts, which may be abbreviated if unambiguous: wiki, wiki/0, wiki/db or wiki/0/db",
         };
         var command = new Argument<string[]?>("COMMAND")
         {

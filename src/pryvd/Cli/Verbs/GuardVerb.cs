@@ -30,7 +30,7 @@ internal static class GuardVerb
         };
         return new Verb(
             "guard",
-            "Run the parent process of this node's instances, which outlives the daemon; the daemon starts one if none is running. --socket sets the guard's own socket",
+            "Run the guard, which supervises this node's instances and keeps running when the daemon restarts. The daemon starts it automatically. --socket sets the guard's own socket",
             "pryvd guard --data-dir /var/lib/pryvd"
         )
         {

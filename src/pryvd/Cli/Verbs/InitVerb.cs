@@ -53,7 +53,7 @@ internal static class InitVerb
             "",
             $"Recovery key: {reply.RecoveryKeyFile}",
             "  Only this key unlocks the cluster's keys if all voters are lost. Copy it to a safe place off this",
-            "  machine (a password store, a sealed envelope), then delete the file here. It is written once.",
+            "  machine (a password store, a sealed envelope), then delete the file here. It cannot be shown again.",
             "",
             "To add the next node, save this token (valid for one node) in a file on that machine, and join:",
             "",

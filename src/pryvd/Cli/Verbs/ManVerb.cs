@@ -21,7 +21,7 @@ internal static class ManVerb
                 result.AddError(error);
             }
         });
-        var verb = new Verb("man", "Print a page of the manual for man(1)", "pryvd man pryvd | man -l -") { page };
+        var verb = new Verb("man", "Print a man page", "pryvd man pryvd | man -l -") { page };
         verb.Hidden = true;
         return verb.WithAction(globals, call =>
         {

@@ -82,9 +82,9 @@ internal static class NodeDrain
 
         if (stays.Count == 0)
         {
-            return $"{node} is drained: nothing is left there; {end}";
+            return $"{node} is drained: no instances are left on it; {end}";
         }
 
-        return $"{node} is drained, except for instances that are bound to their home or not running: {string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its data, {end}";
+        return $"{node} is drained, except for instances that have data on it or are not running: {string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its data, {end}";
     }
 }

@@ -14,7 +14,7 @@ internal static class NotifySilence
     {
         var names = new Argument<string[]?>("NAME")
         {
-            Description = "Components, nodes or kinds of notices [default: everything]",
+            Description = "Components, nodes or kinds of alerts [default: everything]",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var time = Flags.Duration("--for", "How long [default: 1h]");

@@ -10,7 +10,7 @@ internal static class RaftPeers
     public static Verb Create(GlobalOptions globals)
     {
         var stale = Flags.Stale();
-        return new Verb("peers", "The members of the consensus group, as this node knows them", "pryvd raft peers -o json")
+        return new Verb("peers", "List the members of the Raft group, as this node sees them", "pryvd raft peers -o json")
         {
             stale,
         }.WithAction(globals, async call =>

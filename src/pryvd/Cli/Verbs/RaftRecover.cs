@@ -20,7 +20,7 @@ internal static class RaftRecover
         var yes = Flags.Yes();
         return new Verb(
             "recover",
-            "Recover from the permanent loss of a majority: start a new epoch with this node alone. Each survivor shows its last entry before it asks; confirm on one node only, the one with the highest term and, among those, the highest index",
+            "Recover from the permanent loss of a majority: start a new epoch with this node alone. The command shows the node's last log entry and asks for confirmation. Confirm on only one node: the one with the highest term, and then the highest index",
             "pryvd raft recover",
             "pryvd raft recover --yes -o json"
         )

@@ -43,7 +43,7 @@ internal static class SnapshotRestore
         var yes = Flags.Yes();
         return new Verb(
             "restore",
-            "Begin a new epoch of a cluster from a snapshot, on one node, with no daemon running",
+            "Restore a cluster from a snapshot on one node, as a new epoch. The daemon must be stopped",
             "pryvd snapshot restore state.snapshot --data-dir /var/lib/pryvd --recovery-key recovery.key"
         )
         {

@@ -25,7 +25,7 @@ internal static class SnapshotSave
             var bytes = await new SnapshotDownload(call, path, call.Value(yes)).Run();
             call.Output.Print(
                 new JsonObject { ["file"] = path, ["bytes"] = bytes },
-                $"Saved {bytes} bytes to {Visible.Sanitize(path)}. Look at it with 'pryvd snapshot inspect'."
+                $"Saved {bytes} bytes to {Visible.Sanitize(path)}. Check it with 'pryvd snapshot inspect'."
             );
         });
     }

@@ -72,7 +72,7 @@ internal static class StreamVerb
     private static async Task<int> ReceiveAsync(IAsyncStreamReader<StreamPiece> from, Terminal terminal, CancellationToken cancel)
     {
         var output = JoinedPipe.Output(
-            terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal.")
+            terminal.Pipe ?? throw CliException.Usage("This command is for internal use and cannot write to a terminal.")
         );
         while (await from.MoveNext(cancel))
         {

@@ -29,7 +29,7 @@ internal static class TrafficVerb
         });
         return new Verb(
             "traffic",
-            "Show the last minute's requests, by host name and instance, as the proxies of the cluster logged them",
+            "Show the requests that the cluster's proxies logged in the last minute, by host name and instance",
             "pryvd traffic",
             "pryvd traffic --since 1h",
             "pryvd traffic -o json"
@@ -74,7 +74,7 @@ internal static class TrafficVerb
             {
                 Report.Note(
                     call.Terminal,
-                    $"The proxies of {Lines.Names(reply.Missing)} are missing here: these nodes did not answer."
+                    $"The proxies of {Lines.Names(reply.Missing)} are not included: these nodes did not answer."
                 );
             }
         });

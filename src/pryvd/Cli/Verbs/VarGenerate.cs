@@ -27,7 +27,7 @@ internal static class VarGenerate
         var name = new Option<string>("--certificate")
         {
             Description =
-                "Generate a certificate and key (PEM) for this host name. For programs that talk to each other over TLS: they all use this certificate and trust no other",
+                "Generate a certificate and key (PEM) for this host name. Use it for TLS between programs that all share and trust only this certificate",
             HelpName = "NAME",
             Validators = { result => CheckName(result) },
         };

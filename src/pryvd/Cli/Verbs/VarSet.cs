@@ -30,7 +30,7 @@ internal static class VarSet
         var ifVersion = Flags.IfVersion();
         var verb = new Verb(
             "set",
-            "Set variables, all or none",
+            "Set one or more variables atomically",
             "pryvd var set smtp_host=mail.example.com smtp_port=25",
             "pryvd var set --scope group/eu 'limits={\"users\": 500}'",
             "pryvd var set --secret api_key=- < key.txt",

@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Verbs;
 internal static class VersionVerb
 {
     public static Verb Create(GlobalOptions globals) =>
-        new Verb("version", "The version of this program", "pryvd version -o json").WithAction(globals, call =>
+        new Verb("version", "Print the version of this program", "pryvd version -o json").WithAction(globals, call =>
         {
             call.Output.Print(new JsonObject { ["version"] = ProgramVersion.Full }, $"pryvd {ProgramVersion.Full}");
             return Task.CompletedTask;

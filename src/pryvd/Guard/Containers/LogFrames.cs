@@ -90,7 +90,7 @@ internal sealed class LogFrames(bool isTerminal = false)
             if (size is < 0 or > MaxEntryBytes)
             {
                 throw new EngineException(
-                    $"The container engine announced an entry of {size} bytes in the output of a container."
+                    $"The container engine sent a log entry with an invalid size of {size} bytes."
                 );
             }
 

@@ -82,7 +82,7 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
     {
         foreach (var freeze in _all.Where(freeze => caller is null || freeze.Caller == caller).ToList())
         {
-            freeze.Freezer.End("the caller is gone");
+            freeze.Freezer.End("the client disconnected");
             freeze.ThawRequestId ??= 0;
             Finish(freeze);
         }

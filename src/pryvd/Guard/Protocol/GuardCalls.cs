@@ -14,7 +14,7 @@ internal sealed class GuardCalls(
     GuardLog log
 )
 {
-    private const string AnotherStartReason = "another program of the instance was started";
+    private const string AnotherStartReason = "another process of the instance was started";
 
     /// <summary>Returns null for requests with a deferred reply: commands, freezes and unit starts.</summary>
     public GuardReply? Answer(GuardRequest request, GuardCaller caller)
@@ -135,7 +135,7 @@ internal sealed class GuardCalls(
                 };
             default:
                 throw new GuardException(
-                    $"The guard (release {release}) does not support this request. Restart the guard at a time when instances that hold a lease can be stopped."
+                    $"The guard (release {release}) does not support this request. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
                 );
         }
     }

@@ -295,7 +295,7 @@ internal sealed class Systemd(GuardFolder folder)
         if (!File.Exists(request.Command[0]))
         {
             throw new GuardException(
-                $"{request.Command[0]} could not be started: no such file. Is its package installed on this node, is the path right?"
+                $"{request.Command[0]} could not be started: no such file. Check the path, and that its package is installed on this node."
             );
         }
 

@@ -495,7 +495,7 @@ public sealed record AlertCode(
         "disk_unverified",
         NoticeKind.Instance,
         AlertSeverity.Critical,
-        "An instance is not started until a leader confirms that its node's disk is not an older copy.",
+        "An instance is not started until a leader confirms that its node's disk was not restored from an old image.",
         "{name} does not serve.",
         "pryvd data list {component}"
     );

@@ -37,7 +37,7 @@ public static class VarRow
         {
             Name = VarName.TryParse(key[(key.IndexOf(':') + 1)..], out var name)
                 ? name
-                : throw new FormatException("its key names no variable"),
+                : throw new FormatException("its key is not a variable name"),
             Value = Utf8Text.From(row.Json("json")),
             Sealed = row.OptionalBytes("sealed"),
             Deleted = row.Has("deleted"),

@@ -59,7 +59,7 @@ public sealed class VarRowReader
         {
             _scope = VarScope.TryParse(Encoding.UTF8.GetString(scope), out var found)
                 ? found
-                : throw new FormatException("its key names no variable");
+                : throw new FormatException("its key is not a variable name");
             _scopeText = scope.ToArray();
         }
 

@@ -164,7 +164,7 @@ internal static class PolicyCodecs
     }
         .Add(
             "at",
-            Codecs.Text("five fields of cron, such as 0 3 * * *"),
+            Codecs.Text("a cron expression, such as 0 3 * * *"),
             s => s.At,
             (s, at) => s with { At = at },
             "minute, hour, day, month and weekday, in cron syntax",

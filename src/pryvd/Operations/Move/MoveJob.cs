@@ -261,7 +261,7 @@ public static class MoveJob
             )
         )
         {
-            return new StepResult(StepOutcome.End, $"{instance} was moved to {job.Get(To)}, but has been changed since");
+            return new StepResult(StepOutcome.End, $"{instance} was moved to {job.Get(To)}, but its assignment has changed since");
         }
 
         if (input.IsRemoved(assignment.Node))
@@ -276,8 +276,8 @@ public static class MoveJob
         {
             oldDataText =
                 job.Get(Keep) == 0 && assignment.Wanted
-                    ? $"; what {job.Get(From)} had is deleted there"
-                    : $"; what {job.Get(From)} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
+                    ? $"; the old data on {job.Get(From)} is deleted"
+                    : $"; the old data stays on {job.Get(From)} until it expires, in homes/{instance}.moved-{job.Id}";
         }
 
         var status = input.State.Running.StatusOf(assignment);

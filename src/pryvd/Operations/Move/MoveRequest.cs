@@ -30,7 +30,7 @@ internal static class MoveRequest
             throw Errors.Invalid("The limit must be a number of bytes per second, and old data can be kept for 0 to 366 days.");
         }
 
-        return $"{request.Instance} to {(request.To.Length > 0 ? request.To : "another node")}{(request.MayLeave ? ", also out of its place" : "")}";
+        return $"{request.Instance} to {(request.To.Length > 0 ? request.To : "another node")}{(request.MayLeave ? ", ignoring 'stays_in'" : "")}";
     }
 
     private static Job CreateJob(ClusterState state, MoveInstanceRequest request)

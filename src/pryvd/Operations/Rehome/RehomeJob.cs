@@ -70,7 +70,7 @@ public static class RehomeJob
 
         if (!input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {instance} is certain to have stopped on its previous node");
+            return StepResult.Wait($"waiting until {instance} has definitely stopped on its previous node");
         }
 
         return StepResult.Done($"{instance} is on {to.Name}, still without its data") with

@@ -328,7 +328,7 @@ public static class RestoreJob
             {
                 return StartRollback(
                     job,
-                    $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})"
+                    $"it did not become healthy with the data of {NameOf(job)} ({status?.Detail ?? "its node has reported nothing"})"
                 );
             }
 

@@ -14,7 +14,7 @@ internal static class ClusterHealth
             !input.IsResponsive(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any())
         );
         return unresponsive is not null
-            ? $"waiting for an answer from {unresponsive.Name}, which {(unresponsive.Member.IsNone ? "has instances" : "may vote")}{((unresponsive.Condition?.Text ?? DiskCopies.Advice(unresponsive)) is { } advice ? $". {advice}" : $"; if it is permanently lost: 'pryvd node decommission {unresponsive.Name}'")}"
+            ? $"waiting for an answer from {unresponsive.Name}, which {(unresponsive.Member.IsNone ? "has instances" : "is a Raft member")}{((unresponsive.Condition?.Text ?? DiskCopies.Advice(unresponsive)) is { } advice ? $". {advice}" : $"; if it is permanently lost: 'pryvd node decommission {unresponsive.Name}'")}"
             : state
                 .Running.Components.Values.Where(component =>
                     component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)

@@ -90,7 +90,7 @@ public static class FailoverJob
 
         if (IsHomeAvailable(state, assignment))
         {
-            return $"{assignment.Instance} has its data on node {home!.Name}, which answers, and would lose its latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it with all its data";
+            return $"{assignment.Instance} has its data on node {home!.Name}, which is reachable, so a failover would needlessly lose its latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it with all its data";
         }
 
         if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
@@ -211,7 +211,7 @@ public static class FailoverJob
 
         if (!input.IsFenced(assignment) && !input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {assignment.Instance} is certain to have stopped on {job.Get(Job.From)}");
+            return StepResult.Wait($"waiting until {assignment.Instance} has definitely stopped on {job.Get(Job.From)}");
         }
 
         if (job.Work is not { } work)
@@ -275,7 +275,7 @@ public static class FailoverJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment || assignment.HomeJob != job.Id)
         {
-            return new StepResult(StepOutcome.End, $"{instance} was assigned to {job.Get(To)}, but has been changed since");
+            return new StepResult(StepOutcome.End, $"{instance} was assigned to {job.Get(To)}, but its assignment has changed since");
         }
 
         if (
@@ -288,7 +288,7 @@ public static class FailoverJob
 
         var status = input.State.Running.StatusOf(assignment);
         var oldDataText =
-            $"{LostWrites(job)}. What {job.Get(Job.From)} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
+            $"{LostWrites(job)}. What {job.Get(Job.From)} has is kept when that node comes back, in homes/{instance}.moved-{job.Id}";
         if (!assignment.Wanted)
         {
             return StepResult.Done($"{instance} is on {job.Get(To)} {DescribeData(job)}, and is stopped. {oldDataText}");

@@ -150,13 +150,13 @@ public static class SwitchoverJob
         {
             return input.IsFenced(primary)
                 ? Promote(job, input, primary, successor)
-                : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} is certain to have stopped");
+                : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} has definitely stopped");
         }
 
         if (!CanTakeOver(successor, input) || !input.IsResponsive(primary.Node))
         {
             return StepResult.RollBack(
-                $"{(input.IsResponsive(primary.Node) ? $"{successor.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false } ? "" : "; --accept-loss discards the data that only the primary has")}"
+                $"{(input.IsResponsive(primary.Node) ? $"{successor.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false } ? "" : "; --accept-loss discards the writes that exist only on the primary")}"
             );
         }
 
@@ -181,7 +181,7 @@ public static class SwitchoverJob
             // Use the replication position reported after the primary stopped as the final position. A component that cannot
             // report a position must replicate all writes before exiting.
             var last = Math.Max(
-                job.Get(Position) ?? throw new FormatException($"job {job.Id} has no position"),
+                job.Get(Position) ?? throw new FormatException($"job {job.Id} has no replication position"),
                 CurrentPosition(input, primary, primary)?.Value ?? 0
             );
             var (successorPosition, isKnown) = (

@@ -45,7 +45,7 @@ public static class RemainingCopies
     {
         var (what, hasEnd) = copy switch
         {
-            { MountPoint.Length: > 0 } => ("data with a mount point, which only an operator deletes,", false),
+            { MountPoint.Length: > 0 } => ("data that contains a mount point, which must be deleted manually,", false),
             { AwaitsHealth: true } => (
                 $"the former data of {copy.Instance}, kept until the instance is healthy on its new node,",
                 false
@@ -71,7 +71,7 @@ public static class RemainingCopies
             { Role: CopyRole.PreUpdate } => ($"the data of {copy.Instance} from before an update", true),
             { Role: CopyRole.Staging } => ($"the working copy of job {copy.Job}, until that job ends,", false),
             { Role: CopyRole.Trash } => ("data that is being deleted", false),
-            { Role: CopyRole.Orphaned } => ("an orphaned folder, which only an operator deletes,", false),
+            { Role: CopyRole.Orphaned } => ("an orphaned folder, which must be deleted manually,", false),
             _ => ($"the former data of {copy.Instance}", true),
         };
         var untilMs = hasEnd && copy.ExpiresMs is { } expiresMs ? Math.Max(expiresMs, nowMs) : 0;

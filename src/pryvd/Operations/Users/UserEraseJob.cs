@@ -122,7 +122,7 @@ public static class UserEraseJob
                 Job = AddRemaining(
                     job.With(InstanceIndex, nextIndex),
                     0,
-                    $"the data in {assignment.Instance}, which is not running; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"
+                    $"the data in {assignment.Instance}, which is not running; the data is deleted at the next start, before any request is served, and until then new copies of the instance contain it too"
                 ),
                 Users = removal,
             };
@@ -306,7 +306,7 @@ public static class UserEraseJob
         job = AddRemaining(
             job,
             rememberedUntilMs,
-            "the name in the list of removed users, by which older copies are cleaned when they come back"
+            "the name in the list of removed users, which is used to clean older copies when they are restored"
         );
         job = AddRemaining(job, 0, "the name in the logs of the nodes and in the audit log, until they are rotated");
         return backups.To.Length == 0
@@ -314,7 +314,7 @@ public static class UserEraseJob
             : AddRemaining(
                 job,
                 0,
-                "the name in each backup of the cluster's state that is made while these have it, until the policy deletes that backup"
+                "the name in each backup of the cluster's state that is made while the state contains it, until that backup expires"
             );
     }
 

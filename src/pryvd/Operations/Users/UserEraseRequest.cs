@@ -38,7 +38,7 @@ internal static class UserEraseRequest
         if (instances.Count == 0)
         {
             throw Errors.NotFound(
-                $"There is no user {name.Text} in {component}, and there never was. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups."
+                $"There is no user {name.Text} in {component}, and none ever existed. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups."
             );
         }
 

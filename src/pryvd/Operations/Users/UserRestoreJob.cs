@@ -79,7 +79,7 @@ public static class UserRestoreJob
         var home = input.State.Running.Assignments.ServingOf(HomeOf(job))!;
         if (input.HomeOf(home.Instance.Component, KeyOf(job)) is { } known && known != HomeOf(job))
         {
-            return StepResult.RollBack($"{job.Get(UserText)} was given a home in {known} in the meantime");
+            return StepResult.RollBack($"{job.Get(UserText)} was assigned to {known} in the meantime");
         }
 
         var done = result.Job!.With(

@@ -5,8 +5,8 @@ internal static class ComposeAdvice
 {
     private const string Engine =
         "containers run with the engine's defaults; a program that needs other settings can run without an image, using 'driver: systemd'";
-    private const string Network = "a container uses the network of its node; nothing to do";
-    private const string Nothing = "has no effect in pryvd; nothing to do";
+    private const string Network = "a container uses the network of its node; no action is needed";
+    private const string Nothing = "has no effect in pryvd; no action is needed";
     private const string MissingService =
         "refers to a service that was not found; put its file next to this one, or correct the name, and import again";
 
@@ -32,14 +32,14 @@ internal static class ComposeAdvice
         ),
         (
             "deploy.update_config deploy.rollback_config",
-            "instances are updated one at a time, and a failed version is rolled back automatically; nothing to do"
+            "instances are updated one at a time, and a failed version is rolled back automatically; no action is needed"
         ),
         ("driver_opts mac_address network_mode networks", Network),
         ("extends", MissingService),
         ("external_links links", "service names are not host names in pryvd; see the notes on environment"),
         ("healthcheck.test", "a health check defined in the image is not imported; write it under 'checks'"),
         ("healthcheck.start_interval", "a check has only one interval; see 'every'"),
-        ("logging.driver logging.options", "output is kept on the node and shown by 'pryvd logs'; nothing to do"),
+        ("logging.driver logging.options", "output is kept on the node and shown by 'pryvd logs'; no action is needed"),
         ("models provider", "define it as a separate component, and pass its address in environment"),
         (
             "post_start pre_start pre_stop",

@@ -121,7 +121,7 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
         var amount = read(text);
         if (amount is null)
         {
-            AddNote(key, $"'{Model.Clip.To(text, 64)}' is not {expected}, and was left out");
+            AddNote(key, $"'{Model.Clip.To(text, 64)}' is not {expected}, and was skipped");
         }
 
         return amount;

@@ -88,6 +88,6 @@ internal static class ImportValidator
         var file = new SpecFile(name, yaml, images);
         return SpecFiles
             .Read([templates is null ? file : file with { Templates = templates }])
-            .Faults.Select(fault => (fault.Key, $"the cluster would refuse this component: {fault.Message}"));
+            .Faults.Select(fault => (fault.Key, $"the cluster would reject this component: {fault.Message}"));
     }
 }

@@ -176,7 +176,7 @@ internal sealed class PartSettings(
 
         service.Keys.AddNote(
             "security_opt",
-            $"the profile {Model.Clip.To(path, 128)} cannot be read and was left out; put it at that path, and import again"
+            $"the profile {Model.Clip.To(path, 128)} cannot be read and was skipped; put it at that path, and import again"
         );
         return null;
     }

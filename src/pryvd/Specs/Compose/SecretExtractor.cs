@@ -220,7 +220,7 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
         {
             addNote(
                 key,
-                $"looks like a secret, so it was left out of the file; {how ?? $"set it in the cluster with {command}"}"
+                $"looks like a secret, so it was omitted from the file; {how ?? $"set it in the cluster with {command}"}"
             );
         }
     }

@@ -95,7 +95,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
         var outside = Range(published);
         if (numbers.Count == 0)
         {
-            service.AddNote(at, "ports", $"'{Model.Clip.To(own, 64)}' is not a valid port, and was left out");
+            service.AddNote(at, "ports", $"'{Model.Clip.To(own, 64)}' is not a valid port, and was skipped");
             return [];
         }
 

@@ -66,7 +66,7 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
         var amount = read(text);
         if (amount is null)
         {
-            AddNote(Take(keys)[^1], $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd, and was left out");
+            AddNote(Take(keys)[^1], $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd, and was skipped");
         }
 
         return amount;

@@ -58,7 +58,7 @@ internal sealed class YamlTreeReader
         }
         catch (YamlException e)
         {
-            return ([], new SpecFault(file, Number(e.Start.Line), Number(e.Start.Column), $"this is not YAML: {e.Message}"));
+            return ([], new SpecFault(file, Number(e.Start.Line), Number(e.Start.Column), $"invalid YAML: {e.Message}"));
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class YamlTreeReader
         _nodes += values;
         if (_nodes > MaxNodes)
         {
-            throw new YamlStructureException(at, $"the file holds more than {MaxNodes} values");
+            throw new YamlStructureException(at, $"the file contains more than {MaxNodes} values");
         }
     }
 

@@ -13,12 +13,12 @@ public sealed class UnpackerTests : IDisposable
     public static TheoryData<string, byte[]> Hostile =>
         new()
         {
-            { "leads out", Archives.TarGz(Archives.File("../evil")) },
-            { "leads out", Archives.TarGz(Archives.File("a/../../evil")) },
+            { "points outside", Archives.TarGz(Archives.File("../evil")) },
+            { "points outside", Archives.TarGz(Archives.File("a/../../evil")) },
             { "absolute", Archives.TarGz(Archives.File("/tmp/pryvd-evil")) },
             { "link", Archives.TarGz(Archives.Link("out", "/etc")) },
-            { "leads out", Archives.TarGz(Archives.Link("out", "..")) },
-            { "leads out", Archives.TarGz(Archives.Folder("a"), Archives.Link("a/out", "../../x")) },
+            { "points outside", Archives.TarGz(Archives.Link("out", "..")) },
+            { "points outside", Archives.TarGz(Archives.Folder("a"), Archives.Link("a/out", "../../x")) },
             {
                 "has '..' in the middle",
                 Archives.TarGz(
@@ -54,7 +54,7 @@ public sealed class UnpackerTests : IDisposable
     public static TheoryData<string, byte[]> HostileZips =>
         new()
         {
-            { "leads out", Archives.Zip(("../evil", "x", 0)) },
+            { "points outside", Archives.Zip(("../evil", "x", 0)) },
             { "absolute", Archives.Zip(("/tmp/pryvd-evil", "x", 0)) },
             { "backslash", Archives.Zip(("..\\evil", "x", 0)) },
             { "link", Archives.Zip(("out", "/etc/passwd", 0xA1FF)) },

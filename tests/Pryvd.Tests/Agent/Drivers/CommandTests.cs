@@ -76,7 +76,7 @@ public sealed class CommandTests : IAsyncLifetime
         using var handle = File.OpenHandle(other, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         request.Output = $"/proc/{Environment.ProcessId}/fd/{handle.DangerousGetHandle()}";
         Assert.Contains(
-            "the caller is gone",
+            "the client disconnected",
             Assert.Throws<GuardException>(() => Spawner.Spawn(request, [])).Message,
             StringComparison.Ordinal
         );

@@ -69,7 +69,7 @@ public sealed class ProjectFolderTests
     {
         var error = Assert.Throws<WorkException>(() => Mappings(Wiki, Volume("db", "wiki_logs", "/logs")));
 
-        Assert.Contains("wiki_logs of db would be left behind", error.Message, StringComparison.Ordinal);
+        Assert.Contains("wiki_logs of db would not be copied", error.Message, StringComparison.Ordinal);
     }
 
     private static ProjectMount Volume(string service, string name, string target) =>

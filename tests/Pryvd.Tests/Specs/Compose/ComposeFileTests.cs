@@ -99,7 +99,7 @@ public sealed class ComposeFileTests
                 "3: networks: a container uses the network of its node",
                 "9: depends_on: components start at the same time",
                 "10: ports: the program listens directly on its node, so it is reached at port 3000, not 8080",
-                "12: DB_PASSWORD: looks like a secret, so it was left out of the file; set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
+                "12: DB_PASSWORD: looks like a secret, so it was omitted from the file; set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
                 "12: db.address: 'db' does not resolve in pryvd; set its address with 'pryvd var set db.address=ADDRESS'",
                 "15: volumes: the data is not copied automatically; docs/import.md explains how to copy the files of a volume (also line 23)",
                 "16: volumes: /etc/wiki.conf is not mounted; write it under 'files' with 'mount: /etc/wiki.conf'",
@@ -271,7 +271,7 @@ public sealed class ComposeFileTests
         var imported = Import(Service(settings));
         var yaml = Assert.Single(imported.Components).Yaml;
 
-        Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
+        Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would reject", StringComparison.Ordinal));
 
         Assert.Equal(
             $"component: web\nimage: x\n{written}",
@@ -305,8 +305,8 @@ public sealed class ComposeFileTests
         "'sed -n s/^API_KEY=//p secret.env | pryvd var set --secret --string API_KEY=-'"
     )]
     [InlineData("env_file: secret.env", "STORE_PASSWORD", "a file that contains only the value")]
-    [InlineData("stop_signal: SIGFOO", "web", "would refuse this component: 'SIGFOO' is not a valid stop signal")]
-    [InlineData("volumes: [data:relative]", "web", "would refuse this component: 'relative' is not a valid, unique folder")]
+    [InlineData("stop_signal: SIGFOO", "web", "would reject this component: 'SIGFOO' is not a valid stop signal")]
+    [InlineData("volumes: [data:relative]", "web", "would reject this component: 'relative' is not a valid, unique folder")]
     [InlineData("mem_limit: much", "mem_limit", "'much' is not a size")]
     [InlineData("ports: [web]", "ports", "'web' is not a valid port")]
     [InlineData("depends_on: [db]", "depends_on", "no setting specifies the address of db")]
@@ -446,7 +446,7 @@ public sealed class ComposeFileTests
     }
 
     [Theory]
-    [InlineData("a: b: c", 1, "not YAML")]
+    [InlineData("a: b: c", 1, "invalid YAML")]
     [InlineData("", 1, "no services found")]
     [InlineData("services: {}", 1, "no services found")]
     [InlineData("web: { image: x }", 1, "no services found")]

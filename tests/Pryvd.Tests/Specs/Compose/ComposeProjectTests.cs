@@ -315,7 +315,7 @@ public sealed class ComposeProjectTests
     [InlineData("ports: ['10.0.0.1:80:80', '10.0.0.2:80:81']", "ports", "host port 80 is published for both port 81 of 'web'")]
     [InlineData("networks: [apart]", "networks", "such as web and other, can reach each other")]
     [InlineData("ulimits: { nofile: many }", "ulimits", "'nofile=many' is left out")]
-    [InlineData("stop_signal: SIGFOO", "stop_signal", "would refuse this component: 'SIGFOO'")]
+    [InlineData("stop_signal: SIGFOO", "stop_signal", "would reject this component: 'SIGFOO'")]
     [InlineData("imagee: x", "imagee", "check the spelling")]
     [InlineData("command: a $GONE", "GONE", "pryvd var set --scope component/mywiki GONE=VALUE")]
     [InlineData("volumes: ['${GONE}:/films:rslave']", "GONE", "has no value and is left empty")]

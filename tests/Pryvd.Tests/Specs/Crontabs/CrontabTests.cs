@@ -86,7 +86,7 @@ public sealed class CrontabTests
     {
         var imported = Import("standard input", $"\ufeff{line}\n".ReplaceLineEndings("\r\n"));
 
-        Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
+        Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would reject", StringComparison.Ordinal));
         Assert.Equal(
             written + "environment:\n  HOME: /home/ana\n  PATH: /usr/bin:/bin\nuser: ana\n" + NodeConstraint,
             Assert.Single(imported.Components).Yaml

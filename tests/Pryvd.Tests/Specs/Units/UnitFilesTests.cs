@@ -153,7 +153,7 @@ public sealed class UnitFilesTests
     {
         var imported = Import("app.service", $"[Service]\nRestart=always\n{settings}");
 
-        Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
+        Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would reject", StringComparison.Ordinal));
         Assert.Equal($"component: app\ndriver: systemd\n{written}", WithoutDefaults(imported));
     }
 
@@ -252,7 +252,7 @@ public sealed class UnitFilesTests
             written.StartsWith("count", StringComparison.Ordinal),
             fromService.Notes.Any(note => note.Advice.Contains("five fields of cron", StringComparison.Ordinal))
         );
-        Assert.DoesNotContain(fromService.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
+        Assert.DoesNotContain(fromService.Notes, note => note.Advice.Contains("would reject", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -315,7 +315,7 @@ public sealed class UnitFilesTests
         Assert.Contains(all.Notes, note =>
             note.Key == "User" && note.Advice.Contains("'pryvd component import sync@NAME.service'", StringComparison.Ordinal)
         );
-        Assert.DoesNotContain(all.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
+        Assert.DoesNotContain(all.Notes, note => note.Advice.Contains("would reject", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -26,7 +26,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
     public IEnumerable<WorkKind> Kinds => [runner.KindOf(JobWork.Save, SaveAsync), runner.KindOf(JobWork.Prune, PruneAsync)];
 
     /// <summary>Periodically deletes the last-backup info files of instances that are no longer assigned to this node.</summary>
-    public PeriodicTask Cleanup => new("the cleanup after backups", TimeSpan.FromHours(1), () =>
+    public PeriodicTask Cleanup => new("cleaning up after backups", TimeSpan.FromHours(1), () =>
         {
             var paths = context.Self.Paths;
             var needed = context

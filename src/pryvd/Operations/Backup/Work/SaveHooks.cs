@@ -121,7 +121,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         _ = InstanceId.TryParse(Instance, out var instance);
         if (await driver.FreezeAsync(instance, Moment, cancel) is not { } pause)
         {
-            return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when its leased instances may be stopped";
+            return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when instances with automatic failover may be interrupted";
         }
 
         string? timeoutError;

@@ -37,7 +37,7 @@ internal static class NodeOperations
         var (faults, ended) = (context.Session.Faults, context.Session.Ended);
         return Task.WhenAll(
             faults.RunWithRestartAsync(
-                "the work of jobs",
+                "running job steps",
                 () => work.RunAsync(cancel),
                 ended,
                 cancel,

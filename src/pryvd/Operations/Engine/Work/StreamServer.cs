@@ -38,7 +38,7 @@ internal sealed class StreamServer(
     private readonly StreamSlots _slots = new();
 
     /// <summary>The server for a node without an agent.</summary>
-    public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node runs no programs."));
+    public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node does not run instances."));
 
     /// <summary>Creates a server for the kinds in <see cref="StreamKind.All"/>.</summary>
     public static StreamServer Create(NodeAgent agent, Action<string, Pryv.V1.ProgramOrder> onExec) =>

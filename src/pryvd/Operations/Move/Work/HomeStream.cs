@@ -84,7 +84,7 @@ internal static class HomeStream
 
         if (request.State.Running.Assignments.Find(instance) is not { } assignment)
         {
-            throw Errors.Conflict($"{instance} is not there any more.");
+            throw Errors.Conflict($"{instance} no longer exists.");
         }
 
         if (HomeFolders.FindDataError(assignment, home) is { } lost)

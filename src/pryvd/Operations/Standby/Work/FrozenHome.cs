@@ -69,7 +69,7 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
         using var list = File.Open(file, FileMode.Open);
         if (FindTrailer(list) is not { } end || (end.Code != 0 && !isLive))
         {
-            throw new WorkException($"the files of the home on {node} could not be listed");
+            throw new WorkException($"the data files on {node} could not be listed");
         }
 
         list.SetLength(end.At);

@@ -95,7 +95,7 @@ internal static class LastRounds
 
             if (cancel.IsCancellationRequested || end.Failure is null)
             {
-                return $"the round did not finish within {JobMessages.Time(ShutdownTimeout)}";
+                return $"the standby sync did not finish within {JobMessages.Time(ShutdownTimeout)}";
             }
 
             if (attempt == MaxAttempts)

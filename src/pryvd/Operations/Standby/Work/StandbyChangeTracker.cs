@@ -84,7 +84,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
             throw new WorkException(
                 end.Failure is { } lost
                     ? ConnectionFailure.Reason(lost)
-                    : $"the files of the home on {source.Name} could not be listed: {end.Exit?.LastWords}"
+                    : $"the data files on {source.Name} could not be listed: {end.Exit?.LastWords}"
             );
         }
 

@@ -49,7 +49,7 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
             else if (mount is { Volume.Length: > 0, IsWritable: true })
             {
                 throw new WorkException(
-                    $"The volume {mount.Name} of {mount.Service} would be left behind: {spec.Name} keeps nothing at {mount.Target}. Name that path under 'data', or take the volume out of the project."
+                    $"The volume {mount.Name} of {mount.Service} would not be copied, because {spec.Name} stores no data at {mount.Target}. List that path under 'data', or remove the volume from the project."
                 );
             }
         }

@@ -25,7 +25,7 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     /// </summary>
     private object? _settledState;
 
-    public PeriodicTask Periodic => new("the tracking of removed users", PollInterval, RunOnceAsync) { DelaysFirstRun = true };
+    public PeriodicTask Periodic => new("tracking removed users", PollInterval, RunOnceAsync) { DelaysFirstRun = true };
 
     private async Task RunOnceAsync(CancellationToken cancel)
     {

@@ -36,7 +36,7 @@ internal sealed class UserRegistrar(AgentContext context)
 
     private ClusterState State => context.Session.Store.Read().State;
 
-    public PeriodicTask Periodic => new("the listing of new users", PollInterval, RunOnceAsync);
+    public PeriodicTask Periodic => new("listing new users", PollInterval, RunOnceAsync);
 
     private async Task RunOnceAsync(CancellationToken cancel)
     {

@@ -36,7 +36,7 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
 
     private ClusterState State => context.Session.Store.Read().State;
 
-    public PeriodicTask Periodic => new("the replication of user data", PollInterval, RunOnceAsync);
+    public PeriodicTask Periodic => new("replicating user data", PollInterval, RunOnceAsync);
 
     private async Task RunOnceAsync(CancellationToken cancel)
     {
