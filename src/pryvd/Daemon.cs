@@ -21,8 +21,8 @@ using Serilog.Extensions.Logging;
 namespace Pryvd;
 
 /// <summary>
-/// The composition root of the daemon. The data folder is locked before anything is read. The socket opens before the membership
-/// starts, so that status requests are answered immediately. Shutdown runs in reverse order.
+/// The composition root of the daemon. Startup locks the data folder before reading anything. It opens the local socket before
+/// the node connects to its cluster, so that status requests are answered immediately. Shutdown runs in reverse order.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public static class Daemon
@@ -139,7 +139,7 @@ public static class Daemon
     }
 
     /// <summary>
-    /// Liveness check for the systemd watchdog: the session's main loop is making progress and the disk is responding.
+    /// Liveness check for the systemd watchdog. Passes if the node's main loop is making progress and the disk is responding.
     /// </summary>
     internal static bool IsAlive(NodeHost host) =>
         host.Phase != NodePhase.Running
@@ -154,7 +154,7 @@ public static class Daemon
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The daemon is stopping. Joining resumes at the next start.
+            // The daemon is stopping. It continues to join the cluster after its next start.
         }
         catch (Exception failure)
         {

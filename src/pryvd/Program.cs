@@ -9,7 +9,7 @@ if (!OperatingSystem.IsLinux())
     return await CommandLine.Run(args, entryPoints: null);
 }
 
-// This process starts for every standby round, so it skips the CLI parser.
+// Skips the CLI parser for speed, because the snapshot process is started for every standby sync.
 if (args is [SnapshotProcess.Verb, .. var arguments])
 {
     return await SnapshotProcess.RunAsync(arguments);

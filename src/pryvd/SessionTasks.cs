@@ -12,7 +12,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd;
 
-/// <summary>Registers the leader's request handlers, and starts the background tasks of each session of this node.</summary>
+/// <summary>
+/// Registers the leader's request handlers, and starts the background tasks that run while this node is a cluster member or an
+/// observer.
+/// </summary>
 /// <param name="agent">Null for a node that runs no instances.</param>
 /// <param name="machineWarnings">Returns the warnings that this node reports about its machine.</param>
 [SupportedOSPlatform("linux")]

@@ -25,8 +25,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent;
 
 /// <summary>
-/// The node's agent for the lifetime of the daemon. It starts a runner for each cluster session (member or observer), one at a
-/// time.
+/// The agent that runs this node's instances. It lives as long as the daemon, and starts a new runner each time the node becomes
+/// a cluster member or an observer. Only one runner is active at a time.
 /// </summary>
 internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images)
     : IWorkloads,
@@ -66,21 +66,21 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
     public bool IsService { get; init; }
 
-    /// <summary>Executes the operation steps that are assigned to this node, until cancelled.</summary>
+    /// <summary>Executes the job steps that are assigned to this node, until cancelled.</summary>
     public required Func<AgentContext, LocalStore, CancellationToken, Task> Operations { get; init; }
 
     /// <summary>
-    /// Opens the backup repository and returns an error message, or an empty string on success. The context is null while no
-    /// cluster session is active.
+    /// Opens the backup repository. Returns an error message, or an empty string on success. The context is null while the node
+    /// is not active in a cluster.
     /// </summary>
     public required Func<AgentContext?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
 
-    /// <summary>The agent's dependencies. Null between sessions.</summary>
+    /// <summary>The agent's dependencies. Null while the node is not active in a cluster.</summary>
     public AgentContext? Context => _runner?.Context;
 
     private NetworkTools NetworkTools => new(driver, Path.GetFullPath(Path.Combine(host.Folder.Path, "network")));
 
-    /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
+    /// <summary>Runs the agent until the given cluster session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync(ClusterSession session)
     {
         await _sessionLock.WaitAsync();
@@ -160,7 +160,9 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         }
     }
 
-    /// <summary>Prepares for a planned stop of the daemon, so that instances with a lease keep running through it.</summary>
+    /// <summary>
+    /// Prepares for a planned stop of the daemon, so that instances with a lease keep running while the daemon is down.
+    /// </summary>
     public Task PrepareStopAsync() => _runner?.PrepareStopAsync(PrepareStopTimeout) ?? Task.CompletedTask;
 
     /// <summary>
@@ -295,8 +297,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     }
 
     /// <summary>
-    /// Describes this node for a new cluster session. Each session gets a new random id, because the sequence numbers of reports
-    /// restart with the session.
+    /// Describes this node for the agent. Each call generates a new random id, because the agent's reports to the leader are
+    /// numbered from the start again in each cluster session.
     /// </summary>
     private AgentSelf Self(ClusterSession session) =>
         new(

@@ -13,8 +13,8 @@ using Serilog.Formatting.Json;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Logs who did what over the local socket or HTTP, and with which outcome: every write, including rejected ones, every revealed
-/// secret, and every read of instance logs. Variable values and tokens are never logged.
+/// Logs the caller, the action and the outcome of API calls over the local socket or HTTP. Covers every write (including rejected
+/// ones), every revealed secret, and every read of instance logs. Variable values and tokens are never logged.
 /// </summary>
 internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterceptor
 {
@@ -23,7 +23,8 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     private const int MaxText = 512;
     private static readonly object SubjectKey = new();
 
-    // The cache is bounded, because only the server's own methods reach this interceptor.
+    // Caches whether each method is audited. The cache cannot grow without limit, because only the server's own methods reach
+    // this interceptor.
     private static readonly ConcurrentDictionary<string, bool> Audited = new(StringComparer.Ordinal);
 
     /// <summary>Records the target of a call for the audit log.</summary>
@@ -96,7 +97,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
                 actor.Node
             );
 
-    /// <summary>Logs, on the instance's node, that an operator started a program through another node.</summary>
+    /// <summary>Logs that an operator connected to another node has started a program in an instance on this node.</summary>
     /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on the authorizing node.</param>
     public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) =>
         log.ForContext(LogCategory.Property, LogCategory.Audit)
@@ -129,7 +130,8 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
         log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "a caller without a token");
 
     /// <summary>
-    /// Reads are too frequent to audit. Instance logs are the exception, because they may contain personal data.
+    /// Whether calls to a method are audited. Reads are not, because they are too frequent. Reads of instance logs are the
+    /// exception, because logs may contain personal data.
     /// </summary>
     private static bool IsAudited(string method) =>
         Audited.GetOrAdd(method, static name =>

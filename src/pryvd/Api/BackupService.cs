@@ -13,7 +13,7 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Api;
 
-/// <summary>Starts the jobs that create and restore backups (S5).</summary>
+/// <summary>Starts the jobs that create and restore backups.</summary>
 internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes writes) : Backups.BackupsBase
 {
     private const string CreateMethod = "/pryv.v1.Backups/CreateBackup";

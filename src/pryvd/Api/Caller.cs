@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Identifies the caller: on the local socket by the kernel's peer credentials, which are read once per connection, and over HTTP
-/// by the token.
+/// Identifies the caller of an API request. On the local socket, the kernel's peer credentials are read once per connection. Over
+/// HTTP, the token identifies the caller.
 /// </summary>
 internal static class Caller
 {

@@ -16,7 +16,9 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>After each scan, the feed waits this many times the scan's duration, which limits its CPU use.</summary>
+    /// <summary>
+    /// Limits CPU use: after each scan of the components, the feed sleeps for this multiple of the scan's duration.
+    /// </summary>
     private const int IdleFactor = 4;
 
     private readonly SortedDictionary<string, Component> _sent = new(StringComparer.Ordinal);

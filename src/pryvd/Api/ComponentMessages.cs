@@ -16,7 +16,7 @@ internal static class ComponentMessages
     /// <summary>The state of a run-once instance that has completed.</summary>
     public const string Done = "done";
 
-    /// <summary>The state of a scheduled instance between two runs.</summary>
+    /// <summary>The state of a scheduled instance that is waiting for its next start time.</summary>
     public const string Scheduled = "scheduled";
 
     private const string OutdatedDetail = "its node has not applied the latest assignment yet";

@@ -157,8 +157,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     }
 
     /// <summary>
-    /// Returns true if the user should be told that a routed component or proxy may not need a lease. The hint is shown only when
-    /// the component first becomes leased.
+    /// Whether to show a hint that a proxy or a component with routes may not need a lease. The hint is shown only when the
+    /// component first gets a lease.
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
@@ -229,7 +229,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         return new GetComponentReply { Component = shown };
     }
 
-    /// <summary>Adds the information that the instance's node reports only to the leader.</summary>
+    /// <summary>Adds details from the node's latest report to an instance. Only the leader receives these reports.</summary>
     private static Instance WithReports(Instance shown, PlanInput input)
     {
         if (

@@ -35,8 +35,8 @@ internal sealed class ComponentService(
     private readonly RestartCounts _restarts = new(host, leader);
 
     /// <summary>
-    /// Registers the leader-side write handlers. The planner's handlers (PlanComponents, PlanInstanceMoves, ExplainInstance,
-    /// GetReplicas and GetRestarts) are registered by the leader duties.
+    /// Registers the leader-side write handlers. The leader's background tasks register the planner's handlers (PlanComponents,
+    /// PlanInstanceMoves, ExplainInstance, GetReplicas and GetRestarts).
     /// </summary>
     public void Register()
     {
@@ -306,7 +306,8 @@ internal sealed class ComponentService(
     }
 
     /// <summary>
-    /// Builds the delete command. While any node runs pryvd 0.3, the component's data is retained without expiry, as 0.3 does.
+    /// Builds the delete command. If any node still runs pryvd 0.3, the component's data is retained indefinitely, which is the
+    /// behavior of that version.
     /// </summary>
     private DeleteComponent Delete(DeleteComponentRequest request)
     {

@@ -9,7 +9,7 @@ namespace Pryvd.Api;
 
 /// <summary>
 /// Forwards an operator's decision about lost data to the node that holds the instance's data folder. If that node was removed,
-/// the instance is first assigned to another node (S7).
+/// the instance is first assigned to another node.
 /// </summary>
 internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
 {

@@ -12,17 +12,20 @@ internal static class DataProtectionAlerts
     private const int MaxListedNames = 5;
 
     /// <summary>
-    /// How long a failover job raises its alert. The leader records the alert as an incident, which stays until it is
-    /// acknowledged. Only a cluster with nodes of 0.4 cannot record incidents.
+    /// How long the data loss alert stays active after a failover. The leader also records an incident, which remains until it is
+    /// acknowledged. Incidents are not recorded while any node runs version 0.4.
     /// </summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 
-    /// <summary>The leader chooses a standby node shortly after an instance has started.</summary>
+    /// <summary>
+    /// Grace period before a missing standby is reported, because the leader chooses a standby node only shortly after an
+    /// instance has started.
+    /// </summary>
     private static readonly TimeSpan PlacementGrace = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan CatchUpGrace = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long after the setup of backups an untested restore becomes a warning.</summary>
+    /// <summary>A warning is raised if no restore has been tested this long after backups were set up.</summary>
     private static readonly TimeSpan RestoreTestGrace = TimeSpan.FromDays(7);
 
     public static IEnumerable<Notice> From(ClusterState state, long nowMs, NodeDowntime downtime) =>
@@ -65,7 +68,10 @@ internal static class DataProtectionAlerts
         }
     }
 
-    /// <summary>One tested instance is enough for a component, because all its instances are backed up in the same way.</summary>
+    /// <summary>
+    /// Reports components whose restore has never been tested. Testing one instance is enough, because all instances of a
+    /// component are backed up in the same way.
+    /// </summary>
     private static IEnumerable<Notice> UntestedRestores(ClusterState state, long nowMs)
     {
         var settings = BackupSettings.From(state.Vars);
@@ -98,7 +104,9 @@ internal static class DataProtectionAlerts
         };
     }
 
-    /// <summary>Reports standbys that have no working node. A standby node reports failed copies itself.</summary>
+    /// <summary>
+    /// Reports standbys that have no working node. Failed syncs are reported by the standby's own node instead.
+    /// </summary>
     private static IEnumerable<Notice> MissingStandbys(ClusterState state, long nowMs) =>
         from assignment in state.Running.Assignments.All
         where assignment is { Wanted: true, HomeMade: true } && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0

@@ -10,7 +10,7 @@ namespace Pryvd.Api;
 /// <summary>Summarizes which copies of a component's data exist, and what would be lost if a machine died now.</summary>
 internal static class DataSafetyMessages
 {
-    /// <summary>The kinds of copies, from the worst to the best. Standbys and backups are compared by their age.</summary>
+    /// <summary>Ranks the kinds of data protection from worst to best. Standbys and backups are compared by age.</summary>
     private static readonly Dictionary<string, int> Ranks = new()
     {
         ["none"] = 0,
@@ -67,7 +67,10 @@ internal static class DataSafetyMessages
         return safety;
     }
 
-    /// <summary>Without a position hook, the cluster cannot know whether a healthy follower is in sync.</summary>
+    /// <summary>
+    /// Whether a replica is known to be in sync with the primary. This requires a 'position' hook, because a healthy follower may
+    /// still lag.
+    /// </summary>
     private static bool HasCurrentReplica(ClusterState state, Assignment primary) =>
         state
             .Running.Assignments.CopiesOf(primary.Instance)

@@ -7,7 +7,7 @@ namespace Pryvd.Api;
 /// <summary>Builds alerts for instances and nodes that have not failed outright, but do not work as they should.</summary>
 internal static class DegradedServiceAlerts
 {
-    /// <summary>Failed checks and missed reports are normal for a short time.</summary>
+    /// <summary>Grace period before failed checks or missed reports raise an alert, because brief failures are normal.</summary>
     private static readonly TimeSpan FailureGrace = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan StartGrace = TimeSpan.FromMinutes(15);
@@ -61,7 +61,10 @@ internal static class DegradedServiceAlerts
         Notice Create(AlertCode code, string text) => new(code, $"instance/{id}", text);
     }
 
-    /// <summary>A run-once instance may work for hours without ever becoming healthy.</summary>
+    /// <summary>
+    /// Whether an instance is still starting. Run-once instances are excluded, because they may run for hours without becoming
+    /// healthy.
+    /// </summary>
     private static bool IsStarting(Assignment assignment, InstanceStatus status) =>
         status.State is InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing or InstanceState.Fenced
         || (status.State == InstanceState.Starting && !RunOnce.AppliesTo(assignment.Spec));

@@ -19,7 +19,7 @@ internal static class DiskTrustAlerts
             return [];
         }
 
-        // An instance with a lease cannot start without a leader anyway.
+        // Instances with a lease are omitted, because they cannot start without a leader anyway.
         var waiting = trust.Waiting(state, self);
         return state
             .Running.Assignments.On(self)

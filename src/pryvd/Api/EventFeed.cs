@@ -87,7 +87,7 @@ internal static class EventFeed
         }
     }
 
-    /// <summary>Waits until this node has applied the index. Throws if the session ends first.</summary>
+    /// <summary>Waits until this node has applied the log index. Throws if the node's cluster session ends first.</summary>
     public static async Task WaitForIndexAsync(ClusterSession session, LogIndex index, CancellationToken cancel)
     {
         var more = session.Store.WaitAppliedAsync(index, cancel);

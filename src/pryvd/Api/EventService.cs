@@ -52,7 +52,9 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
             Cause = item.Cause,
         };
 
-    /// <summary>Returns the last segment of the event's Subject path, which is the key in the case of a variable.</summary>
+    /// <summary>
+    /// Returns the last path segment of the name of the changed object. For a variable, this segment is the key.
+    /// </summary>
     private static string KeyOf(Model.Event item) => item.Subject[(item.Subject.LastIndexOf('/') + 1)..];
 
     private sealed class AllEventsFeed(string subject) : Feed<Pryv.V1.Event>(subject)

@@ -12,8 +12,8 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Runs a user's command inside an instance (R17), from any node. The instance's node runs the process, and this node relays its
-/// input and output.
+/// Runs an operator's command inside an instance. Any node accepts the request. The instance's node runs the process, and this
+/// node relays its input and output.
 /// </summary>
 internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.ProgramsBase
 {

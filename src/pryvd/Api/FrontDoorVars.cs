@@ -5,12 +5,12 @@ using Pryvd.Model;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Validates the variables that become part of the HTTPS proxies' configuration. nginx rejects its whole configuration for one
-/// bad value: it would ignore all later changes of routes, and fail at its next start.
+/// Validates the variables that are used in the configuration of the HTTPS proxies. One bad value makes nginx reject its whole
+/// configuration. nginx would then ignore all later route changes and fail at its next start.
 /// </summary>
 internal static class FrontDoorVars
 {
-    /// <summary>Returns an error message, or null if the value is valid or the variable is not one of these.</summary>
+    /// <summary>Returns an error message, or null if the value is valid or the proxies do not use the variable.</summary>
     public static string? Validate(string key, string json) =>
         key switch
         {

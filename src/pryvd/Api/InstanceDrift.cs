@@ -34,7 +34,8 @@ internal static class InstanceDrift
                 return $"should stop, but is {shown.State} on {shown.Node}";
             }
 
-            // While the assignment still says that the instance should run, its node may be starting it.
+            // The instance does not count as stopped yet. Its assignment still requires it to run, so its node may be starting
+            // it.
             return assignment.Wanted ? $"should stop, but may be starting on {shown.Node}" : "";
         }
 

@@ -12,8 +12,8 @@ namespace Pryvd.Api;
 internal static class InstanceNode
 {
     /// <summary>
-    /// Throws if this node is read-only. Needed for write calls that this node handles locally; forwarded calls are checked by
-    /// the receiving node.
+    /// Throws if this node is read-only. Call this for writes that are handled locally. Forwarded calls are checked by the
+    /// receiving node.
     /// </summary>
     /// <exception cref="RpcException">Users of this node have read-only access.</exception>
     public static void RequireOperator(ClusterSession session)

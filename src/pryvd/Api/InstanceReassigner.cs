@@ -10,8 +10,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Assigns an instance that lost its data to an active node before the data is restored (S7). Uses the requested node, or else
-/// the best available node.
+/// Assigns an instance that lost its data to an active node before the data is restored. Uses the requested node, or else the
+/// best available node.
 /// </summary>
 internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
 {

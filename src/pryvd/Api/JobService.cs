@@ -13,7 +13,7 @@ using Job = Pryvd.Model.Jobs.Job;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Lists, watches, cancels and approves long-running jobs (R9). The leader runs the jobs, regardless of which node receives the
+/// Lists, watches, cancels and approves long-running jobs. The leader runs the jobs, regardless of which node receives the
 /// request.
 /// </summary>
 internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, LogService logs)

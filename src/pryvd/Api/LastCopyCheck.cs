@@ -9,9 +9,10 @@ namespace Pryvd.Api;
 internal static class LastCopyCheck
 {
     /// <summary>
-    /// Rejects a drain only if an instance needs a data copy on this node for recovery, because draining deletes no data.
+    /// Rejects a drain if an instance needs data on this node for its recovery. Other stored data does not block a drain, because
+    /// draining deletes nothing.
     /// </summary>
-    /// <exception cref="Grpc.Core.RpcException">The node stores such a copy.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The node stores such data.</exception>
     public static void RequireDrainable(ClusterState state, string name)
     {
         if (state.Nodes.Find(name) is { IsRemoved: false } node)

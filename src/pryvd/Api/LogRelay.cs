@@ -71,7 +71,7 @@ internal sealed class LogRelay(
         }
     }
 
-    // These status codes come from a daemon that is stopping, starting or no longer responding.
+    // Whether the error means that the other node's daemon is stopping, starting or no longer responding.
     private bool IsUnreachable(RpcException failure) =>
         !context.CancellationToken.IsCancellationRequested
         && failure.StatusCode
@@ -153,7 +153,7 @@ internal sealed class LogRelay(
     }
 
     /// <summary>
-    /// Cancels the read after the instance has moved, waiting one more poll interval for its last lines on the old node.
+    /// Cancels the read after the instance has moved. First waits one more poll interval for the last lines from the old node.
     /// </summary>
     private async Task EndWhenMovedAsync(Assignment assignment, CancellationTokenSource stop)
     {

@@ -134,7 +134,8 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             return;
         }
 
-        // The output of a failed stand-in stays readable after a rollback to a version that has none.
+        // Always accepts the name of a temporary replacement process (stand-in). Its output must stay readable after a failed
+        // update is rolled back to a version without stand-ins.
         if (instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal))
         {
             return;

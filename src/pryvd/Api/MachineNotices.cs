@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>Builds the notices in `pryvd status` about machines that need an operator's attention (M14).</summary>
+/// <summary>Builds the notices in `pryvd status` about machines that need an operator's attention.</summary>
 internal static class MachineNotices
 {
     /// <summary>
@@ -14,7 +14,10 @@ internal static class MachineNotices
     /// </summary>
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(5);
 
-    /// <summary>How long an outdated disk raises its alert. The recorded incident stays until it is acknowledged.</summary>
+    /// <summary>
+    /// How long the alert stays active after a node has started from an outdated disk image. The recorded incident remains until
+    /// it is acknowledged.
+    /// </summary>
     private static readonly TimeSpan OldDiskNoticePeriod = TimeSpan.FromDays(2);
 
     /// <summary>Maximum number of names listed in one notice.</summary>
@@ -50,8 +53,8 @@ internal static class MachineNotices
             ));
 
     /// <summary>
-    /// Reports instances that keep running with old data after their node's disk was reverted. An instance with newer data on
-    /// another node is not started, and is reported as down instead.
+    /// Reports instances that run on old data because their node's disk was restored to an older state. If newer data exists on
+    /// another node, the instance is not started and is reported as down instead.
     /// </summary>
     private static IEnumerable<Notice> OldDisks(ClusterState state, long nowMs) =>
         from node in state.Nodes.Active

@@ -3,7 +3,7 @@ using Pryvd.Model;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Ensures that enough managers remain to act as voters. With too few, the next failure would block all writes.
+/// Ensures that enough manager nodes remain to act as Raft voters. With too few voters, the next failure would block all writes.
 /// </summary>
 internal static class Managers
 {
@@ -35,7 +35,9 @@ internal static class Managers
     private static bool IsManager(Node node) =>
         node.State != NodeState.Decommissioning && node.Role != NodeRole.Observer && node.Has(Duty.Manager);
 
-    /// <summary>Returns how many of the managers can vote. Autopilot requires an odd number.</summary>
+    /// <summary>
+    /// Returns the number of voters for the given number of manager nodes. Automatic voter management requires an odd number.
+    /// </summary>
     private static int Voters(int managers, ClusterState state) =>
         Math.Min(state.Settings.Voters, managers - (managers % 2 == 0 ? 1 : 0));
 }

@@ -5,7 +5,9 @@ using Pryvd.Network;
 
 namespace Pryvd.Api;
 
-/// <summary>The alerts about the private network, and about ports that are open because it is off.</summary>
+/// <summary>
+/// Builds alerts about the private network, and about ports that are exposed because the private network is disabled.
+/// </summary>
 internal static class NetworkAlerts
 {
     public static IEnumerable<Notice> Collect(ClusterState state) =>
@@ -35,7 +37,9 @@ internal static class NetworkAlerts
         }
     }
 
-    /// <summary>Says which ports of a component that is being applied are open outside the cluster, or returns null.</summary>
+    /// <summary>
+    /// Returns a note that lists the component's ports that are reachable from outside the cluster, or null if there are none.
+    /// </summary>
     public static string? NoteFor(ClusterState state, ComponentSpec spec)
     {
         var isOn = state.Cluster?.Network is not null;

@@ -14,15 +14,17 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
-/// <summary>Turns the private network on and off, checks the nodes before that, and collects their measurements.</summary>
+/// <summary>
+/// Enables and disables the private network. Checks the nodes before enabling it, and collects their tunnel measurements.
+/// </summary>
 internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) : Networks.NetworksBase
 {
     private const string SetMethod = "/pryv.v1.Networks/SetNetwork";
 
-    /// <summary>The number of nodes that one call measures. Nodes with a network warning come first.</summary>
+    /// <summary>Maximum number of nodes measured in one call. Nodes with a network warning are measured first.</summary>
     private const int MaxMeasuredNodes = 100;
 
-    /// <summary>Each node tests the UDP port with this many nodes before and after it in the order of names.</summary>
+    /// <summary>Number of neighbors on each side with which a node tests the UDP port. Nodes are sorted by name.</summary>
     private const int TestedNeighbours = 50;
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(20);
@@ -45,7 +47,9 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
     public override Task<WriteReply> SetNetwork(SetNetworkRequest request, ServerCallContext context) =>
         writes.SendAsync<WriteReply>(request, "network", context);
 
-    /// <summary>Answers from this node's own state, because the network is most often examined when there is no leader.</summary>
+    /// <summary>
+    /// Answers from this node's local state, because operators most often inspect the network when there is no leader.
+    /// </summary>
     public override async Task<GetNetworkReply> GetNetwork(GetNetworkRequest request, ServerCallContext context)
     {
         var session = host.RequireSession();
@@ -136,7 +140,8 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
         var answers = nodes.Zip(results, (node, result) => (node.Name, Result: result)).ToList();
         reply.Problems.Add(answers.SelectMany(answer => answer.Result.Problems.Select(problem => $"{answer.Name}: {problem}")));
 
-        // A node that could not run the test has sent nothing, which says nothing about firewalls.
+        // Ignores nodes that could not run the test. They sent no datagrams, so their silence does not indicate a firewall
+        // problem.
         var failed = answers.Where(answer => answer.Result.Problems.Count > 0).Select(answer => answer.Name).ToList();
         reply.Problems.Add(
             from answer in answers

@@ -16,7 +16,8 @@ internal sealed class NodeDowntime(ClusterState state, Func<NodeId, IReadOnlyLis
             .TakeWhile(step => step.To is NodeState.Unreachable or NodeState.Dead)
             .LastOrDefault();
 
-        // The leader marks a node as unreachable only after it has been silent for a while.
+        // Accounts for the detection delay: the leader marks a node as unreachable only after the node has been silent for a
+        // while.
         var silence = HealthTiming.From(state).Unreachable;
         return first is null ? 0 : state.PastMs(first.TimeMs) - (long)silence.TotalMilliseconds;
     }

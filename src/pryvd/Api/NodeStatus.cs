@@ -20,8 +20,8 @@ internal static class NodeStatus
     private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long an observer may go without news from the leader. Longer than for members, because the news may travel several
-    /// hops, each of which reports once a second.
+    /// Maximum time that an observer may go without an update from the leader. The limit is higher than for members, because
+    /// updates may pass through several nodes, each of which forwards once a second.
     /// </summary>
     private static readonly TimeSpan MaxLeaderSilenceOnObserver = TimeSpan.FromSeconds(5);
 
@@ -228,8 +228,8 @@ internal static class NodeStatus
     }
 
     /// <summary>
-    /// Recommends an election timeout of ten times the replication latency, rounded up to one of a few steps so that the advice
-    /// is stable.
+    /// Recommends an election timeout of ten times the replication latency. The value is rounded up to a fixed step, so that the
+    /// advice is stable.
     /// </summary>
     /// <param name="currentMs">The current timeout, which is returned if it is sufficient.</param>
     /// <param name="entryMs">The sustained 99th percentile of one round trip plus one flush.</param>

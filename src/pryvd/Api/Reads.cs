@@ -30,8 +30,8 @@ public sealed class Reads(NodeHost host)
         await ConfirmAsync(session, context);
         if (host.Session != session)
         {
-            // The session changed during the read. The leader confirmed only the previous session, and the new session's state
-            // may be older.
+            // This node restarted its cluster session during the read. The leader's confirmation no longer applies, because the
+            // reloaded state may be older.
             throw Errors.NoLeader("This node restarted its cluster session during the read");
         }
 

@@ -10,7 +10,7 @@ using Route = Pryvd.Model.Components.Route;
 
 namespace Pryvd.Api;
 
-/// <summary>Maps host names to healthy instances. Reads the local state, so it works without a leader (T1).</summary>
+/// <summary>Maps host names to healthy instances. Reads the local state, so it works without a leader.</summary>
 internal sealed class RouteService(NodeHost host, Watches watches) : Routes.RoutesBase
 {
     /// <summary>Maximum number of proxy nodes that one call queries.</summary>

@@ -5,7 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Builds the notices in `pryvd status` about components: instances that are down, stalled updates, failed runs and dead nodes.
+/// Builds the notices in `pryvd status` about components: instances that are down, stalled updates, failed scheduled tasks and
+/// dead nodes.
 /// </summary>
 internal static class RunningNotices
 {
@@ -13,7 +14,7 @@ internal static class RunningNotices
     private const int MaxListedNames = 10;
 
     /// <summary>
-    /// Grace period before a scheduled run counts as missed. Starting takes time, and the node may be restarting.
+    /// Grace period before a scheduled start counts as missed. Starting takes time, and the node may be restarting.
     /// </summary>
     private static readonly TimeSpan LateRunGrace = TimeSpan.FromMinutes(5);
 
@@ -170,8 +171,8 @@ internal static class RunningNotices
     }
 
     /// <summary>
-    /// Returns recovery advice for the case that the standby is unusable. Always shown, because only the leader knows whether a
-    /// standby is complete and current.
+    /// Returns advice on how to recover if the standby is unusable. The advice is always shown, because only the leader knows
+    /// whether a standby is complete and current.
     /// </summary>
     private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
         $" 'pryvd component explain {instances.First().Instance}' shows whether the standby can be used. "
@@ -298,14 +299,16 @@ internal static class RunningNotices
                 )
             );
 
-    /// <summary>Returns the scheduled instances of enabled components that are between two runs.</summary>
+    /// <summary>Returns the scheduled instances of enabled components that are waiting for their next start time.</summary>
     private static IEnumerable<Assignment> BetweenRuns(ClusterState state) =>
         state.Running.Assignments.All.Where(assignment =>
             assignment is { Wanted: false, Spec.Schedule: not null }
             && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false }
         );
 
-    /// <summary>Reports a failed scheduled run until a later run succeeds.</summary>
+    /// <summary>
+    /// Reports scheduled instances whose last execution failed. The notice remains until a later execution succeeds.
+    /// </summary>
     private static IEnumerable<Notice> FailedRuns(ClusterState state) =>
         BetweenRuns(state)
             .Where(assignment => assignment.Runs is [.., { Failure.Length: > 0 }])
@@ -317,7 +320,10 @@ internal static class RunningNotices
                 )
             );
 
-    /// <summary>Reports overdue scheduled runs. Instances on a dead node are reported in that node's notice instead.</summary>
+    /// <summary>
+    /// Reports scheduled instances that did not start on time. Instances on a dead node are reported in that node's notice
+    /// instead.
+    /// </summary>
     private static IEnumerable<Notice> MissedRuns(ClusterState state, long nowMs) =>
         from assignment in BetweenRuns(state)
         where assignment.ScheduleCheckedMs > 0 && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
@@ -366,16 +372,16 @@ internal static class RunningNotices
         $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' says {(status.Detail.Length > 0 ? "more" : "why")}.";
 
     /// <summary>
-    /// An instance that fails its health checks does not count as stuck, because it is restarted unless its component disables
-    /// that.
+    /// Whether an instance is stuck. Failing health checks do not count, because the instance is then restarted, unless its
+    /// component disables such restarts.
     /// </summary>
     private static bool IsStuck(InstanceStatus status) =>
         status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
         || status is { State: InstanceState.Unhealthy, Reason: StatusReason.RemovedUsersRemain };
 
     /// <summary>
-    /// Whether a desired instance has lost its data. Covers an instance that was stopped for an update and cannot restart for
-    /// that reason.
+    /// Whether an instance that should run has lost its data. Includes an instance that was stopped for an update and cannot
+    /// restart without the data.
     /// </summary>
     private static bool AwaitsLostData(ClusterState state, Assignment assignment) =>
         IsWanted(state, assignment) && state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };

@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>Builds the notices in `pryvd status` about standbys (S8).</summary>
+/// <summary>Builds the notices in `pryvd status` about standbys.</summary>
 internal static class StandbyNotices
 {
     /// <summary>
@@ -48,7 +48,10 @@ internal static class StandbyNotices
                     $"The data of {spec.Name} will be on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node."
                 );
 
-    /// <summary>Returns whether the cluster has a second worker, but neither standbys nor backups are configured.</summary>
+    /// <summary>
+    /// Whether to recommend standbys. True if the cluster has at least two worker nodes, but neither standbys nor backups are
+    /// configured.
+    /// </summary>
     private static bool IsAdvised(ClusterState state) =>
         state.Nodes.Active.Count(node => node is { Role: not NodeRole.Witness } && node.Has(Duty.Worker)) > 1
         && CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null

@@ -17,8 +17,8 @@ using UserChange = Pryv.V1.UserChange;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Manages which instance stores each user's data (S2). Lookups read this node's local state, because proxies and registries
-/// perform a lookup for every request.
+/// Manages which instance stores each user's data. Lookups read this node's local state, because proxies and registries perform a
+/// lookup for every request.
 /// </summary>
 internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches)
     : Users.UsersBase

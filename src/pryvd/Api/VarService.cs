@@ -88,7 +88,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             Scope = name.Scope.ToString(),
             Key = name.Key,
             Json = await secrets.OpenAsync(previous, context),
-            // Store the restored value as a secret if any later version was a secret, because the history hides such values too.
+            // Stores the restored value as a secret if any later version of the variable was a secret. The history hides such
+            // values for the same reason.
             Secret = previous.IsSecret || history.Any(item => item.Version > previous.Version && item.IsSecret),
             IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };

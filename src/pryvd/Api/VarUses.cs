@@ -80,8 +80,8 @@ internal static class VarUses
         + (components.Count > MaxListed ? $" and {components.Count - MaxListed} more" : "");
 
     /// <summary>
-    /// Returns the instances for which the variable is in effect before or after the change, grouped by component. A variable in
-    /// a narrower scope can override it.
+    /// Returns the instances that use this variable's value before or after the change, grouped by component. Instances for which
+    /// a narrower scope overrides the variable are excluded.
     /// </summary>
     private static List<IGrouping<string, Assignment>> UsersOf(ClusterState before, ClusterState after, VarName name) =>
         [

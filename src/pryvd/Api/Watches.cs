@@ -16,7 +16,7 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
 
     public TimeSpan WriteTimeout => limits.WriteTimeout;
 
-    /// <summary>Runs one watch until the caller disconnects, the session ends or the daemon stops.</summary>
+    /// <summary>Runs one watch until the caller disconnects, the node's cluster session ends or the daemon stops.</summary>
     public async Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> watch)
     {
         try

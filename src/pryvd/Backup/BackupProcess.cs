@@ -12,9 +12,10 @@ public interface IBackupHooks
     /// <summary>Runs the component's hooks around a backup that reads the live files directly.</summary>
     Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel);
 
-    /// <summary>Briefly blocks all writes to the files.</summary>
+    /// <summary>Briefly blocks all writes to the files and runs a callback.</summary>
     /// <param name="work">Runs while writes are blocked, and is cancelled if it takes too long.</param>
-    /// <returns>Null if writes stayed blocked until the work finished; otherwise the reason why not.</returns>
+    /// <returns>Null if writes stayed blocked until the callback finished. Otherwise, the reason why writes resumed
+    /// early.</returns>
     Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel);
 }
 
@@ -131,8 +132,8 @@ public static class BackupProcess
         }
         finally
         {
-            // Mark changed files even after a failure: the backup may have been stored anyway, and the next backup uses it as its
-            // parent.
+            // Updates the timestamps of changed files even after a failure. The backup may have been stored anyway, and the next
+            // backup would compare against it.
             unseen.TouchChangedFiles();
         }
     }

@@ -16,7 +16,7 @@ public static class BackupSchedule
     }
 
     /// <summary>Returns a message if the schedule is invalid or recent backups are missing, otherwise null.</summary>
-    /// <param name="subjects">Everything that must be backed up.</param>
+    /// <param name="subjects">Names of all items that must be backed up, such as instances.</param>
     public static string? FindError(ClusterState state, IEnumerable<string> subjects)
     {
         var settings = BackupSettings.From(state.Vars);
@@ -40,7 +40,7 @@ public static class BackupSchedule
     }
 
     /// <summary>Describes where backups are stored and when the last one was created.</summary>
-    /// <param name="subjects">Everything that must be backed up.</param>
+    /// <param name="subjects">Names of all items that must be backed up, such as instances.</param>
     public static string Summary(ClusterState state, IReadOnlyList<string> subjects)
     {
         var settings = BackupSettings.From(state.Vars);

@@ -8,7 +8,7 @@ internal sealed class BackupSeries
     private readonly IReadOnlyList<(string Age, int Count)> _rules;
 
     /// <summary>
-    /// The backups, oldest first. An entry whose Copy is null is a placeholder that only counts towards the retention limits.
+    /// The backups, oldest first. Entries without a stored backup are placeholders that only count towards the retention limits.
     /// </summary>
     private List<(DateTimeOffset Time, StoredBackup? Copy)> _entries;
 
@@ -36,7 +36,7 @@ internal sealed class BackupSeries
     public required bool IsScheduled { get; init; }
 
     /// <summary>
-    /// Whether this series receives no new backups, and instead expires as backups are added to another series.
+    /// Whether this series gets no new backups. Its backups then expire as new ones are added to another series.
     /// </summary>
     public required bool AgesWithOthers { get; init; }
 
@@ -52,14 +52,16 @@ internal sealed class BackupSeries
         }
     }
 
-    /// <summary>Whether future scheduled backups can no longer cause any backup in this series to expire.</summary>
+    /// <summary>
+    /// Whether this series is final, meaning that future scheduled backups cannot cause any of its backups to expire.
+    /// </summary>
     public bool IsSettled(DateTimeOffset now) =>
         _entries.TrueForAll(entry => entry.Copy is null) || (!IsScheduled && now >= _entries[^1].Time + MinAgeOfNewest);
 
     /// <summary>
-    /// Removes and returns the backups that no retention rule retains. As in restic 0.16 and later, <c>daily=7</c> retains the
-    /// newest backup of each of the last seven days with backups, plus the oldest backup if there are fewer such days. Backups
-    /// dated after <paramref name="now"/> come from a wrong clock; they are retained and not counted.
+    /// Removes and returns the backups that no retention rule keeps. As in restic 0.16 and later, <c>daily=7</c> keeps the newest
+    /// backup from each of the last seven days that have backups. With fewer such days, the oldest backup is kept too. Backups
+    /// dated after <paramref name="now"/> are due to a wrong clock; they are kept and not counted.
     /// </summary>
     public List<StoredBackup> Thin(DateTimeOffset now)
     {

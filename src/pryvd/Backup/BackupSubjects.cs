@@ -22,7 +22,8 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
     public static BackupSubjects Create(IEnumerable<InstanceId> scheduled, IEnumerable<InstanceId> unscheduled) =>
         new(Ranges(scheduled), Ranges(unscheduled));
 
-    /// <param name="subject">As in <see cref="StoredBackup.Subject"/>.</param>
+    /// <summary>Returns whether a backed-up instance or user still exists and is included in scheduled backups.</summary>
+    /// <param name="subject">The instance or user, as in <see cref="StoredBackup.Subject"/>.</param>
     public SubjectStatus StatusOf(string subject)
     {
         if (subject == StoredBackup.ClusterSubject)

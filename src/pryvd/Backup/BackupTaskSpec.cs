@@ -25,7 +25,8 @@ public sealed partial record BackupTaskSpec
     public const string Prune = "tidy";
 
     /// <summary>
-    /// Deletes all backups of <see cref="Subject"/>, and reports when the backups of the instances in <see cref="Paths"/> expire.
+    /// Task that deletes all backups of the user in <see cref="Subject"/>. Also reports when the backups of the instances in
+    /// <see cref="Paths"/> expire.
     /// </summary>
     public const string Forget = "forget";
 

@@ -39,8 +39,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         var (time, parentOptions) = (Restic.FormatTime(Now()), await ParentOptionsAsync(parentId, cancel));
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
-            // Store an incomplete backup under a separate name, so that it never replaces or passes for a complete backup. It is
-            // still stored, because a failing disk may allow nothing better.
+            // Stores an incomplete backup under a separate name, so that it never replaces a complete backup or is mistaken for
+            // one. An incomplete backup is still stored, because it may be all that a failing disk can deliver.
             var last = await ForgetAbortedAsync(task, time);
             report("some files cannot be read; backing up all other files");
             var all = await SaveAsync(

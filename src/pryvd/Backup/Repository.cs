@@ -15,8 +15,8 @@ public sealed record Repository(string Location, IReadOnlyDictionary<string, str
     public const string NameVariable = "PRYVD_BACKUP_PLACE";
 
     /// <summary>
-    /// Whether restic inherits this process's environment. False for the cluster's repository, so that the CLI behaves like the
-    /// nodes, which lack the keys and proxy settings of an operator's shell.
+    /// Whether restic inherits this process's environment. False for the cluster's repository. The CLI then behaves like the
+    /// nodes, which do not have the keys and proxy settings from an operator's shell.
     /// </summary>
     public bool InheritsEnvironment { get; init; }
 }

@@ -25,8 +25,8 @@ internal sealed class Restic(Repository repository)
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long to wait for an exclusive lock of another process, such as a prune. Running processes renew their locks. Restic
-    /// treats a lock as stale after 30 minutes without renewal, even one from another machine.
+    /// Maximum wait for another process's exclusive repository lock, such as during a prune. Running processes renew their locks.
+    /// After 30 minutes without renewal, restic treats any lock as stale, even a lock from another machine.
     /// </summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 

@@ -90,8 +90,8 @@ internal static partial class ResticOutput
         && Array.Exists(AccessErrors, pattern => line.Contains(pattern, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
-    /// Returns whether a line shows that the backup will lack a file. Errors of the scan phase do not count, because the scan
-    /// only counts files for the progress display.
+    /// Whether an output line reports a file that will be missing from the backup. Errors from restic's scan phase are ignored,
+    /// because the scan only counts files for the progress display.
     /// </summary>
     public static bool IsUnreadableFile(string line) =>
         Message(line, "error") is { } message
@@ -185,9 +185,8 @@ internal static partial class ResticOutput
     }
 
     /// <summary>
-    /// Returns whether the error is about a file that was deleted during the backup. This is harmless, because a backup a second
-    /// later would lack the file too. Up to 0.17.0 restic prints the errno, or nothing for a folder; from 0.17.1 it prints the
-    /// error text.
+    /// Whether the error is about a file that was deleted during the backup. Such errors are harmless. Up to version 0.17.0,
+    /// restic prints the errno, or nothing for a folder. From 0.17.1, it prints the error text.
     /// </summary>
     private static bool IsVanished(string line) =>
         Message(line, "error") is { } message

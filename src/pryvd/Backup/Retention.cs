@@ -72,8 +72,8 @@ public static class Retention
             var status = subjects.StatusOf(group.Key.Subject);
             var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
-            // A series without new backups would never expire, so the newer backups of another series count towards its retention
-            // limits.
+            // If an instance or user gets no new backups, its old backups would never expire. Newer backups of another series
+            // therefore count towards its retention limits.
             IEnumerable<DateTimeOffset> successors = [];
             if (isRemoved)
             {

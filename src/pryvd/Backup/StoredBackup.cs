@@ -23,7 +23,7 @@ public sealed record StoredBackup(
     long? Size
 )
 {
-    /// <summary>The Subject value for backups of the cluster's state and artifacts.</summary>
+    /// <summary>The name under which backups of the cluster's state and artifacts are stored.</summary>
     public const string ClusterSubject = "cluster";
 
     /// <summary>The file in a cluster backup that <c>pryvd snapshot restore</c> accepts.</summary>

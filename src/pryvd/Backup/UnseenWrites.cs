@@ -39,7 +39,8 @@ internal sealed class UnseenWrites
     {
         if (!Directory.Exists(_folder))
         {
-            // The folder was a temporary copy that the component created for this backup.
+            // There is nothing to update, because the folder was only a temporary copy that the component created for this
+            // backup.
             return;
         }
 

@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Admits a node that presents a token. A retry with the same key gets the same reply and changes nothing. Once the token
-/// has admitted as many nodes as it may, any other key is rejected.
+/// Admits a node that presents a join token. A retry with the same node key gets the same reply and changes nothing. Once the
+/// token has reached its node limit, other keys are rejected.
 /// </summary>
 internal static class AdmitCommand
 {
@@ -127,8 +127,8 @@ internal static class AdmitCommand
     }
 
     /// <summary>
-    /// Retains the settings that were stored when the node was commissioned, and updates the group if the join request specifies
-    /// a group (M4).
+    /// Preserves the settings that were stored when the node was commissioned. Updates the node's group if the join request
+    /// specifies one.
     /// </summary>
     private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {

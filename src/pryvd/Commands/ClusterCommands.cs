@@ -86,7 +86,8 @@ internal static class ClusterCommands
         Deletions.CancelExpiries(transaction);
         foreach (var lost in command.LostNodes.Distinct(StringComparer.Ordinal))
         {
-            // Skip unknown nodes: this survivor may never have received the entries that added them.
+            // Skips unknown nodes. The node from which the cluster is recovered may never have received the log entries that
+            // added them.
             if (transaction.State.Nodes.Find(lost) is { } node && NodeLifecycle.Allows(node.State, NodeState.Unreachable))
             {
                 transaction.Change(node, node.WithState(NodeState.Unreachable), "node.state");

@@ -43,13 +43,13 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             );
         }
 
-        // Cluster time never decreases, even when the leader changes (invariant 4). Only SetTimeBack can lower it.
+        // Cluster time never decreases, even when the leader changes. Only SetTimeBack can lower it.
         var state = envelope.TimeMs > before.TimeMs ? before with { TimeMs = envelope.TimeMs } : before;
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
         if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
-            // From version 4 on, leave the cluster time unchanged for an early reply. Advancing the time without adjusting the
-            // expiry times would make deleted components expire too early.
+            // From command set version 4 on, a command that is not applied leaves the cluster time unchanged. Advancing the time
+            // without adjusting the expiry times would make deleted components expire too early.
             return Unchanged(
                 before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
                 command.Index,
@@ -95,8 +95,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     }
 
     /// <summary>
-    /// Returns the reply for a request that must not be applied, because it is a duplicate, malformed or too old (invariant 5).
-    /// Returns null otherwise.
+    /// Returns the reply for a request that must not be applied because it is a duplicate, malformed or too old. Otherwise
+    /// returns null.
     /// </summary>
     private CommandReply? FindEarlyReply(RequestId id, IRecords records, LogIndex index)
     {

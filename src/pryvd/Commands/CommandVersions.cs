@@ -22,8 +22,8 @@ public static class CommandVersions
     public const uint First = 1;
 
     /// <summary>
-    /// Adds everything that 0.1 does not support. Until 0.6: all code that checks whether the cluster or a node supports this
-    /// version.
+    /// The command set version that adds everything that release 0.1 does not support. Until 0.6: all code that checks whether
+    /// the cluster or a node supports this version.
     /// </summary>
     public const uint Second = 2;
 
@@ -73,8 +73,8 @@ public static class CommandVersions
             : RequiredBy(command);
 
     /// <summary>
-    /// Whether the command contains a standby or removal decision. From version 5 on, these decisions record which copies of an
-    /// instance's data exist.
+    /// Whether the command changes a standby or removes an instance. From command set version 5 on, these decisions also record
+    /// which copies of the instance's data exist.
     /// </summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;

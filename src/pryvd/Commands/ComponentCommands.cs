@@ -7,8 +7,8 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Applies operators' changes to components. Instances change only through decisions: the leader's plan rolls out a new spec, a
-/// stop or a deletion one instance at a time.
+/// Applies operators' changes to components. These commands do not change instances directly. The leader's planner rolls out a
+/// new spec, a stop or a deletion one instance at a time.
 /// </summary>
 internal static class ComponentCommands
 {

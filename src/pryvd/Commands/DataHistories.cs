@@ -16,8 +16,8 @@ public static class DataHistories
     public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>
-    /// Builds the decision that records an operator's replacement of the instance's data. The replacement starts a new data
-    /// lineage.
+    /// Builds the decision that records that an operator replaced the instance's data. The new data counts as a separate data set
+    /// (lineage).
     /// </summary>
     public static Decision Replacement(ClusterState state, Assignment assignment, string reason) =>
         new()
@@ -52,8 +52,8 @@ public static class DataHistories
             return history.WithoutPreviousStandby() with { StandbyTerm = history.PreviousStandbyTerm };
         }
 
-        // Record the outgoing standby as the fallback, unless an earlier handover is unfinished. In that case the outgoing
-        // standby is incomplete, so the existing fallback is retained.
+        // Records the old standby as the fallback. If an earlier change of standby is still unfinished, the old standby is
+        // incomplete, so the existing fallback is kept instead.
         if (history.PreviousStandby is null && LostHome.StandbyNodeOf(transaction.State, old) is { } previous)
         {
             history = history with { PreviousStandby = previous.Id, PreviousStandbyTerm = history.StandbyTerm };
@@ -86,7 +86,8 @@ public static class DataHistories
             return orphaned;
         }
 
-        // Undo an unfinished standby handover, because a standby is no longer refreshed after its instance is removed.
+        // Reverts an unfinished change of the standby node, because a standby is no longer refreshed after its instance is
+        // removed.
         var previous = old.History.PreviousStandby is { } id ? transaction.State.Nodes.Find(id) : null;
         var standbyNode = previous is { IsRemoved: false } ? previous.Id : old.Standby;
         var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby() with
@@ -125,8 +126,8 @@ public static class DataHistories
             resumed = resumed with { Standby = null, History = resumed.History.WithoutStandby() };
         }
 
-        // If a copy of the data survives, mark the home as already created, on any node. A missing or outdated folder is then
-        // reported as lost data instead of being treated as a new, empty home.
+        // If any copy of the instance's data survives, marks the data folder as already created, whichever node is chosen. A
+        // missing or outdated folder is then reported as lost data instead of being recreated empty.
         return CopyPolicy.HasSurvivingCopy(state, orphaned)
             ? resumed with
             {

@@ -70,11 +70,11 @@ internal static class DataRollbackTransactions
             : Settled(transaction, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
 
     /// <summary>
-    /// Schedules a data restore for every instance and orphaned home whose data was written by a version newer than the rollback
-    /// target.
+    /// Schedules a data restore wherever the data was written by a version newer than the rollback target. This includes the data
+    /// folders of removed instances.
     /// </summary>
     /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
-    /// <returns>The time of the oldest pre-update copy that will be restored, or null if there is none.</returns>
+    /// <returns>The time of the oldest pre-update snapshot that will be restored, or null if there is none.</returns>
     public static long? RequireReturn(StateTransaction transaction, ComponentVersion target, bool isAutomatic)
     {
         var state = transaction.State;
@@ -110,8 +110,8 @@ internal static class DataRollbackTransactions
                 return data;
             }
 
-            // A pre-update copy that was already restored belongs to an earlier update and is not reused. An automatic rollback
-            // also never overwrites data that an operator replaced after the copy was made.
+            // A pre-update snapshot that was already restored belongs to an earlier update and is not reused. An automatic
+            // rollback also never overwrites data that an operator replaced after the snapshot was taken.
             var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.SnapshotTimeMs);
             return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
@@ -137,8 +137,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Re-evaluates whether the instance may start if it is already on the current component version, because no later update
-    /// will perform that check.
+    /// Re-evaluates whether an instance that is already on the current component version may start. No later update would perform
+    /// this check.
     /// </summary>
     private static RollbackData Settled(
         StateTransaction transaction,

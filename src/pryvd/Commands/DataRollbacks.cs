@@ -56,8 +56,8 @@ public static class DataRollbacks
             return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
         }
 
-        // The standby was the pre-update copy, so no new version has written to its data. The standby now becomes the instance's
-        // home.
+        // The standby holds the snapshot from before the update, so the new version has not written to this data. The standby now
+        // becomes the instance's data folder.
         var needsCheck = data.BlocksStart || (component.Update.IsTrial && copy.ReturnedMs == 0);
         return needsCheck ? new RollbackData(copy.DataVersion, null, 0) : RollbackData.None;
     }
@@ -69,11 +69,11 @@ public static class DataRollbacks
         (copy is { ReturnedMs: 0 } && copy.FirstVersion > target.Version)
         || (dataVersion > target.Version && !RunsSame(state, dataVersion, target.Spec));
 
-    /// <summary>Whether a pre-update copy was itself written by a version later than the target.</summary>
+    /// <summary>Whether even the pre-update snapshot contains data written by a version newer than the rollback target.</summary>
     public static bool IsTooNew(ClusterState state, ComponentVersion target, PreUpdateCopy copy) =>
         IsNewerThan(state, target, copy.DataVersion, copy: null);
 
-    /// <summary>Whether the instance is stopped until the standby node has made its pre-update copy.</summary>
+    /// <summary>Whether the instance stays stopped until its standby node has taken the pre-update snapshot.</summary>
     public static bool AwaitsCopy(Component component, Assignment assignment) =>
         assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
 
@@ -108,7 +108,8 @@ public static class DataRollbacks
         && RuntimeSpec.Fingerprint(known.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true);
 
     /// <summary>
-    /// Decides whether the current version may start on the data immediately, or needs a new pre-update copy first.
+    /// Decides whether the current version may start on the instance's data immediately, or whether a new pre-update snapshot is
+    /// needed first.
     /// </summary>
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
@@ -121,8 +122,8 @@ public static class DataRollbacks
             return data with { DataVersion = 0 };
         }
 
-        // Reuse the existing pre-update copy if the previous update never ran successfully, because a rollback would undo both
-        // updates.
+        // Reuses the existing pre-update snapshot if the previous update never ran successfully, because a rollback would undo
+        // both updates.
         if (
             data.Copy is { ReturnedMs: 0 } copy
             && copy.LastRunVersion == data.DataVersion

@@ -14,8 +14,8 @@ namespace Pryvd.Commands;
 internal static partial class DecideCommand
 {
     /// <summary>
-    /// Transfers a home to another node. This is the only decision that does so (invariant 11). All data must be on the target
-    /// node and the instance must be stopped.
+    /// Assigns an instance's data folder (home) to another node. No other decision does this. All data must already be on the
+    /// target node, and the instance must be stopped.
     /// </summary>
     private static string? Move(StateTransaction transaction, Decision decision, Component component, Assignment old, long job)
     {
@@ -58,12 +58,12 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
-        // A stateless instance has no home to transfer. If an earlier spec left a home on the target node, that home retains its
-        // original job id.
+        // A stateless instance has no data folder to transfer. If an earlier spec left a data folder on the target node, that
+        // folder keeps its original job id.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };
         if (old.Spec.KeepsData && old.Previous is not null && id == old.Standby)
         {
-            // After a failover the data is that of the standby, which may predate the last update.
+            // Schedules the 'release' hook, because after a failover the standby's data may predate the last update.
             next = WithReleaseDue(next);
         }
 
@@ -72,8 +72,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns why the node cannot accept the home, or null. The standby's node accepts a failover even while cordoned or being
-    /// drained.
+    /// Returns the reason why the node cannot accept the instance's data folder, or null. A standby's node accepts a failover
+    /// even while it is cordoned or being drained.
     /// </summary>
     private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
@@ -96,7 +96,8 @@ internal static partial class DecideCommand
         var next = old with { History = history, Rollback = rollback };
         if (ReleaseSteps.HasRelease(old.Spec))
         {
-            // A restart makes the node run the release steps again, although it has seen them succeed with this version.
+            // Forces a restart, so that the node runs the release steps again even though they already succeeded for this
+            // version.
             next = WithReleaseDue(next) with { Restart = transaction.Index.Value, RestartsChanged = false };
         }
 
@@ -105,8 +106,9 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Makes the 'release' hook due for an instance whose data may predate its version. The node skips the hook if the marker in
-    /// the data shows that the version has run with it. No data predates the first version.
+    /// Schedules the 'release' hook for an instance whose data may be older than its component version. The node skips the hook
+    /// if the data's marker file shows that this version has already run on the data. The first version of a component is exempt,
+    /// because no older data exists.
     /// </summary>
     private static Assignment WithReleaseDue(Assignment assignment) =>
         assignment.RunVersion > 1 && assignment.Spec.Hooks.ContainsKey(HookNames.Release)
@@ -132,8 +134,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Sets the standby node. The assignment's change index stays the same, because nothing changes for the node that has the
-    /// home.
+    /// Sets the standby node. The assignment's change index stays the same, because the node that runs the instance does not need
+    /// to act.
     /// </summary>
     private static string? SetStandby(StateTransaction transaction, Decision decision, Assignment old)
     {

@@ -11,8 +11,8 @@ namespace Pryvd.Commands;
 
 /// <summary>
 /// Applies the leader's decisions. Each decision is validated separately and is rejected if its records have changed since
-/// planning. The reply lists the positions of rejected decisions; the others are applied (O4). Each decision is recorded as an
-/// event with its reason (O5).
+/// planning. The reply lists the positions of rejected decisions; the others are applied. Each decision is recorded as an event
+/// with its reason.
 /// </summary>
 internal static partial class DecideCommand
 {
@@ -209,7 +209,7 @@ internal static partial class DecideCommand
             placed = placed with { Wanted = false };
         }
 
-        // The old status belongs to another generation.
+        // Removes the old status, which belongs to a previous generation of the assignment.
         transaction.RemoveStatus(instance);
         transaction.Remove(Tables.OrphanedHomes, transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance));
         transaction.Change(old, placed, "instance.placed");
@@ -245,8 +245,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns the recorded state of the instance's current or orphaned home on the target node. This state prevents a
-    /// temporarily removed instance from silently starting on outdated data.
+    /// Returns the cluster's record of the instance's data folder on the target node, including a folder left by a removed
+    /// instance. The record prevents a re-added instance from silently starting on outdated data.
     /// </summary>
     private static (bool IsMade, long Job, long From) HomeOn(StateTransaction transaction, Decision decision, Assignment? old)
     {
@@ -396,7 +396,10 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>A hook that is due because older data was restored stays due.</summary>
+    /// <summary>
+    /// Returns the version whose 'release' hook must run at the next start. A hook that was scheduled because older data was
+    /// restored stays scheduled.
+    /// </summary>
     private static long ReleaseAtStart(StateTransaction transaction, Component component, Assignment old)
     {
         if (DataHistories.AreRecorded(transaction) && old.Release == old.RunVersion)

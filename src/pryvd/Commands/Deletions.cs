@@ -72,9 +72,9 @@ internal static class Deletions
     }
 
     /// <summary>
-    /// Only time during which the cluster runs counts towards expiry. An unusually long gap between two commands means that the
-    /// cluster was off or its clocks jumped, so all expiry times are postponed by that gap. Neither downtime nor a wrong time
-    /// server can cause data to be deleted.
+    /// Postpones all expiry times after an unusually long gap between two commands. Such a gap means that the cluster was off or
+    /// its clocks jumped. Only running time counts towards expiry, so neither downtime nor a wrong time server can cause data to
+    /// be deleted.
     /// </summary>
     /// <param name="transaction">The transaction of the first command after the gap.</param>
     /// <param name="passedMs">Time since the previous command.</param>

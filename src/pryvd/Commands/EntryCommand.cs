@@ -28,7 +28,7 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
 
     /// <summary>
     /// Returns null if this node supports the command. Otherwise returns the required version, and the node must stop applying
-    /// the log before this command (M13).
+    /// the log before this command.
     /// </summary>
     public NewerCommand? CheckVersion()
     {

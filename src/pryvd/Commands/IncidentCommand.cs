@@ -47,7 +47,10 @@ internal static class IncidentCommand
         && Names.IsKey(record.Code)
         && record is { SinceMs: >= 0 and <= Limits.MaxTimeMs, EndedMs: >= 0 and <= Limits.MaxTimeMs };
 
-    /// <summary>The leader's record and an operator's acknowledgement may arrive in either order. Neither undoes the other.</summary>
+    /// <summary>
+    /// Stores or updates an incident. The leader's record and an operator's acknowledgement may arrive in either order, and
+    /// neither overwrites the other.
+    /// </summary>
     private static void Put(StateTransaction transaction, IncidentRecord record)
     {
         var text = Clip.To(record.Text, Incident.MaxTextLength);

@@ -8,8 +8,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Starts a job or advances it by one step (R9). The leader chooses the steps; this class only records them. Each command
-/// includes the job version that it expects, so a deposed leader cannot change the job.
+/// Starts a job or advances it by one step. The leader chooses the steps; this class only records them. Each command includes the
+/// job version that it expects, so a deposed leader cannot change the job.
 /// </summary>
 internal static class JobCommand
 {
@@ -85,7 +85,7 @@ internal static class JobCommand
         && job.Kind == record.Kind
         && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
 
-    /// <summary>Rejects the job if another open job is working on the same instance, user or node (O3).</summary>
+    /// <summary>Rejects the job if another unfinished job affects the same instance, user or node.</summary>
     private static CommandReply? CheckSubjectsFree(StateTransaction transaction, PutJob command)
     {
         if (

@@ -3,12 +3,13 @@ using Pryv.Internal.V1;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Converts the message of a reply to and from its wording in release 0.4. Replies are stored in replicated rows, so all nodes
-/// must store the same bytes. Clusters with a command set below 5 therefore store the old wording; callers get the current one.
+/// Converts reply messages between the current wording and that of release 0.4. Replies are replicated, so all nodes must store
+/// the same bytes. A cluster with a command set version below 5 therefore stores the old wording, and callers receive the current
+/// wording.
 /// </summary>
 public static class LegacyReplyText
 {
-    /// <summary>The phrases that differ. A longer phrase comes before a shorter one that it contains.</summary>
+    /// <summary>Pairs of current and old wording. If one phrase contains another, the longer phrase must come first.</summary>
     public static readonly IReadOnlyList<(string Current, string Legacy)> Phrases =
     [
         ("the token is unknown; create a new one on a member with 'pryvd token create'", "the cluster knows no such token; make a new one on a member with pryvd token create"),

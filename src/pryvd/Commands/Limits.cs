@@ -67,7 +67,7 @@ public static class Limits
     /// <summary>Maximum number of instances, users or nodes that one job can lock.</summary>
     public const int JobSubjects = 1_001;
 
-    /// <summary>Maximum total length of the values of one job.</summary>
+    /// <summary>Maximum total length, in characters, of the values stored in one job record.</summary>
     public const int JobCharacters = 128 << 10;
 
     /// <summary>
@@ -91,7 +91,7 @@ public static class Limits
 
     public const long TokenMaxLifeMs = 30L * 24 * 3_600 * 1_000;
 
-    /// <summary>Maximum number of rows of each kind that one command prunes.</summary>
+    /// <summary>Maximum number of rows of each kind that are deleted while one command is applied.</summary>
     public const int PrunedEvents = 64;
 
     public const int PrunedRequests = 8;

@@ -5,7 +5,9 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records the machines that discovery sources list, and why a dead node is not retired.</summary>
+/// <summary>
+/// Records the machines that discovery sources list. Also records the reason why a dead node has not been retired.
+/// </summary>
 internal static class MachineCommands
 {
     private const int MaxMachinesPerEvent = 100;
@@ -83,7 +85,8 @@ internal static class MachineCommands
     }
 
     /// <summary>
-    /// Emits an error event only when a source starts or stops failing, because the error text may differ on each attempt.
+    /// Emits an error event only when a discovery source starts or stops failing, because the error text may differ on each
+    /// attempt.
     /// </summary>
     private static void EmitEvents(StateTransaction transaction, MachineSource old, MachineSource now)
     {

@@ -5,7 +5,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Applies the commands that let a known node rejoin, renew its certificate, or remove it from the cluster.</summary>
+/// <summary>Applies the commands for a known node: rejoining, certificate renewal and removal from the cluster.</summary>
 internal static class MemberCommands
 {
     public static CommandReply Apply(StateTransaction transaction, RejoinNode command)
@@ -15,8 +15,8 @@ internal static class MemberCommands
             return rejection;
         }
 
-        // A new member id is required, except from an observer that rejoins only to report that its disk was restored to an older
-        // state.
+        // A rejoining node must present a new Raft member id. The exception is an observer that rejoins only to report that its
+        // disk was restored to an older state.
         if (
             (
                 !MemberId.TryParse(command.NewMember, out var member)
@@ -98,8 +98,9 @@ internal static class MemberCommands
 
     private static CommandReply Rejoin(StateTransaction transaction, Node node, MemberId member, RejoinNode command)
     {
-        // A node that is in maintenance or being drained stays in that state. So does an observer that joins the consensus group,
-        // because it already has the cluster's data. Any other node must catch up before it is ready again.
+        // Chooses the node's state after the rejoin. A node in maintenance or being drained keeps its state. An observer that
+        // becomes a Raft member also keeps its state, because it already has the cluster's data. Any other node must catch up
+        // before it is ready again.
         var was = node.IsUnresponsive ? node.StateOnReturn : node.State;
         var keepsState = was is NodeState.Maintenance or NodeState.Draining or NodeState.Decommissioning;
         var state = node.State;

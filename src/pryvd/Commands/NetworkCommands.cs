@@ -6,7 +6,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Turns the private network on and off, records the keys of nodes, and allocates addresses.</summary>
+/// <summary>Enables and disables the private network, records the nodes' WireGuard keys, and allocates addresses.</summary>
 internal static class NetworkCommands
 {
     public static CommandReply Apply(StateTransaction transaction, SetNetwork command)
@@ -70,7 +70,8 @@ internal static class NetworkCommands
             return Reply.Invalid($"the key of node {node.Name} is not a WireGuard key");
         }
 
-        // WireGuard identifies a peer by its key, so a node with the key of another node would receive that node's traffic.
+        // Rejects a key that another node already uses. WireGuard identifies peers by key, so this node would receive the other
+        // node's traffic.
         if (transaction.State.Nodes.Active.FirstOrDefault(other => other.NetworkKey == command.Key) is { } holder)
         {
             return holder.Id == node.Id
@@ -85,7 +86,10 @@ internal static class NetworkCommands
         return Reply.Ok();
     }
 
-    /// <summary>Releases the addresses that a changed record no longer needs, and allocates its new ones.</summary>
+    /// <summary>
+    /// Updates the private network's address allocations after a record has changed: releases unused addresses and allocates new
+    /// ones.
+    /// </summary>
     public static void UpdateAddresses(this StateTransaction transaction, IEnumerable<string> before, IEnumerable<string> after)
     {
         if (transaction.State.Cluster?.Network is null)
@@ -109,7 +113,7 @@ internal static class NetworkCommands
     }
 
     /// <summary>
-    /// Whether a component passes the address of its node to its programs, which then must restart when it changes.
+    /// Whether a component passes the node's address to its programs. If so, the programs must restart when the address changes.
     /// </summary>
     public static bool ReadsAddress(Component component) =>
         component.SpecJson.Contains(InstanceVariables.Address, StringComparison.Ordinal);

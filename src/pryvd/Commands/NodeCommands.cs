@@ -182,7 +182,7 @@ internal static class NodeCommands
 
     private static Node Tag(StateTransaction transaction, Node node, TagSet tags)
     {
-        // Tags are also stored by node name, so that a node that rejoins gets them back (M4).
+        // Also stores the tags by node name, so that they are restored if the node rejoins.
         transaction.Put(Tables.Commissioned, new Commissioned(node.Name, node.Group, tags));
         return transaction.Change(node, node with { Tags = tags }, "node.tags");
     }

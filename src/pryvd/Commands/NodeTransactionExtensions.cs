@@ -19,7 +19,7 @@ internal static class NodeTransactionExtensions
         };
         if (next.Transitions != (old?.Transitions ?? 0))
         {
-            // A machine that a discovery source listed before it joined starts from the state Discovered.
+            // If a discovery source listed the machine before it joined, its previous state is Discovered.
             var from = old?.State ?? (transaction.State.FindMachine(next.Name) is null ? null : NodeState.Discovered);
             transaction.Put(
                 new NodeTransition(
@@ -69,7 +69,10 @@ internal static class NodeTransactionExtensions
             : null;
     }
 
-    /// <summary>Whether an unknown node's certificate may have been revoked and then pruned from the revocation list.</summary>
+    /// <summary>
+    /// Whether the certificate of an unknown node may have been revoked. The revocation list cannot prove otherwise, because
+    /// expired entries are pruned.
+    /// </summary>
     public static bool MayBePrunedRevocation(ClusterState state, DateTimeOffset notAfter) =>
         state.Revoked.Count > Limits.RevokedCertificates - Limits.PrunedEvents
         && notAfter.ToUnixTimeMilliseconds() < state.TimeMs;

@@ -8,15 +8,15 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Handles a node whose disk was restored to an older state (M14). If newer data may exist on another node, an instance does not
-/// start on the old data: a replica or standby takes over, or an operator decides. Other instances continue with their local
-/// data.
+/// Handles a node whose disk was restored to an older state. If newer data for an instance may exist on another node, the
+/// instance does not start on the old data. Instead, a replica or standby takes over, or an operator decides. Other instances
+/// continue with their local data.
 /// </summary>
 internal static class OldDisks
 {
     /// <summary>
-    /// Records that a node's instance data is older than the standbys of those instances. Used when the node's Raft log does not
-    /// require it to rejoin as a new member.
+    /// Records that the instance data on a node is older than the standbys on other nodes. Used if the node can keep its Raft
+    /// membership and does not have to rejoin.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
@@ -36,9 +36,9 @@ internal static class OldDisks
         return Reply.Ok(transaction.Change(node, next, "node.old_disk"));
     }
 
-    /// <summary>Marks the node's homes as outdated if newer data may exist on another node.</summary>
+    /// <summary>Marks the node's data folders as outdated if newer data may exist on another node.</summary>
     /// <param name="node">The node, including the record of its restored disk.</param>
-    /// <param name="standbys">Snapshot times of the standbys of the node's instances, as known to the leader.</param>
+    /// <param name="standbys">The snapshot time of each instance's standby, as known to the leader.</param>
     public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {
         var state = transaction.State;

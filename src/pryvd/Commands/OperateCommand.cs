@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Applies an operator's action to a node (M6). The action stays in effect even if the node becomes unresponsive and returns. It
-/// is idempotent, so scripts can repeat it.
+/// Applies an operator's action, such as a cordon or drain, to a node. The action stays in effect even if the node becomes
+/// unresponsive and returns. Actions are idempotent, so scripts can repeat them.
 /// </summary>
 internal static class OperateCommand
 {

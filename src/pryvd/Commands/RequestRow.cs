@@ -36,8 +36,8 @@ public static class RequestRow
         });
 
     /// <summary>
-    /// Omits the fields that nearly all replies share: code ok, no message and no node. The bytes are valid until the scratch
-    /// buffer is reused.
+    /// Serializes a reply. Omits the default values that nearly all replies have: code ok, no message and no node. The bytes are
+    /// valid until the scratch buffer is reused.
     /// </summary>
     public static ReadOnlySpan<byte> Write(Wire.CommandReply reply, CanonicalJson scratch) =>
         scratch

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Decides which replica of an instance is the primary. Every node computes the same result from the same records (invariant 4).
+/// Decides which replica of an instance is the primary. Every node computes the same result from the same records.
 /// </summary>
 public static class Roles
 {
@@ -34,7 +34,8 @@ public static class Roles
         };
 
     /// <summary>
-    /// Finds the data folder of a removed instance's last primary. Only this folder is certain to contain all data.
+    /// For a removed instance, finds the data folder of its last primary replica. Only this folder is certain to contain all
+    /// data.
     /// </summary>
     private static OrphanedHome? FindOrphanedPrimaryHome(ComponentTables running, InstanceId instance) =>
         Enumerable

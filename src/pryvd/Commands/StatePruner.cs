@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Deletes rows that exceed their limits, a few with each command. This keeps every command fast, and every node deletes the same
-/// rows at the same index (invariants 4 and 10).
+/// Deletes old rows from tables that exceed their size limits. Only a few rows are deleted per command, which keeps commands
+/// fast. Every node deletes the same rows at the same log index.
 /// </summary>
 internal static class StatePruner
 {
@@ -33,7 +33,7 @@ internal static class StatePruner
     {
         var excess = records.EventCount + transaction.EventCount - transaction.State.Settings.EventsMaxCount;
         var horizonMs = transaction.TimeMs - (transaction.State.Settings.EventsMaxAgeHours * 3_600_000);
-        // A command that emits many events must prune even more, or the events would grow beyond their limit.
+        // Prunes at least twice as many events as the command emitted, so that the event table cannot outgrow its limit.
         var maxPruned = Math.Max(Limits.PrunedEvents, 2 * transaction.EventCount);
         for (var number = 0; number < maxPruned; number++)
         {

@@ -65,7 +65,7 @@ internal sealed partial class StateTransaction
     public void RemoveStatus(InstanceId instance) =>
         Remove(Tables.InstanceStatuses, State.Running.Statuses.GetValueOrDefault(instance));
 
-    /// <summary>Removes the node's grace period, if it has one.</summary>
+    /// <summary>Removes the grace period that was recorded for a planned stop of the node, if there is one.</summary>
     public void RemoveGrace(NodeId node)
     {
         if (State.Running.Graces.TryGetValue(node, out var graceMs))

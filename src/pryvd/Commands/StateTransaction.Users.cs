@@ -9,8 +9,8 @@ namespace Pryvd.Commands;
 internal sealed partial class StateTransaction
 {
     /// <summary>
-    /// The position of this log entry, which is stored with each user that the entry creates. Null in the first epoch, and in
-    /// clusters that may contain 0.3 nodes, which do not store the position.
+    /// The position of this log entry, which is stored with each user that the entry creates. Null in the first epoch. Also null
+    /// if the cluster may contain version 0.3 nodes, because they do not store the position.
     /// </summary>
     public string? CreationPosition =>
         State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
@@ -49,8 +49,8 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Deletes old tombstones of removed users. One nameless tombstone per instance remains, so that older data that is restored
-    /// later is still known to be suspect.
+    /// Deletes old tombstones of removed users. One tombstone without a name remains per instance. It shows that data restored
+    /// from an older copy may still contain removed users.
     /// </summary>
     /// <param name="rows">Keys of the tombstones.</param>
     /// <param name="beforeMs">All of these users were removed before this time.</param>

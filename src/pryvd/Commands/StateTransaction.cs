@@ -96,8 +96,8 @@ internal sealed partial class StateTransaction
         _changes.Delete(Tables.VarHistory, VarRow.HistoryKey(name, version, stackalloc char[RowKey.BufferLength]));
 
     /// <summary>
-    /// Reloads the settings. If the dead timeout was lowered, the old value is recorded, because nodes still hold leases of the
-    /// old length.
+    /// Reloads the settings from the variables. If the timeout for declaring a node dead was lowered, records the old value,
+    /// because nodes still hold leases of the old length.
     /// </summary>
     public void UseSettingsFromVars()
     {
@@ -122,7 +122,7 @@ internal sealed partial class StateTransaction
         }
     }
 
-    /// <summary>Emits an event about a change (O6). Old and new are JSON text or empty.</summary>
+    /// <summary>Emits an event about a change. The old and new values are JSON text or empty.</summary>
     /// <param name="cause">The reason, or null to use the command's cause.</param>
     public void Emit(string kind, string subject, string old, string @new, string? cause = null)
     {

@@ -6,12 +6,14 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records the statuses that nodes report, and the grace periods of their planned stops.</summary>
+/// <summary>
+/// Records the instance statuses that nodes report, and the grace period of a node whose daemon stops as planned.
+/// </summary>
 internal static class StatusCommands
 {
     /// <summary>
-    /// Records the statuses that nodes report for their current assignments. A status for another generation or another node's
-    /// instance is rejected, and the reply lists its position in the command.
+    /// Records the instance statuses that nodes report. A status is rejected if it belongs to another generation of the
+    /// assignment or to another node's instance. The reply lists the positions of rejected statuses.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordStatuses command)
     {
@@ -105,8 +107,8 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Records that the 'release' hook has completed once the instance is healthy in the new version. No instance runs the hook
-    /// again for that version.
+    /// Marks the 'release' hook as completed once an instance is healthy on the new version. No instance runs the hook again for
+    /// that version.
     /// </summary>
     private static void RecordRelease(StateTransaction transaction, InstanceId instance)
     {
@@ -159,8 +161,8 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Whether the report continues the previous status, so that the status timestamp is retained. A new state, a new version, a
-    /// restart or the end of a 'release' hook resets the timestamp.
+    /// Whether the reported status continues the previous status, in which case the timestamp is kept. The timestamp is reset by
+    /// a new state, a new version, a restart or the end of a 'release' hook.
     /// </summary>
     private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) =>
         old.State == state

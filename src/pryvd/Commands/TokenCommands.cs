@@ -76,8 +76,8 @@ internal static class TokenCommands
     }
 
     /// <summary>
-    /// Adjusts token expiry times when the cluster time is set back. Valid tokens retain their remaining lifetime. A token that
-    /// expired because of the wrong time becomes valid again if it was created before the clock error.
+    /// Adjusts token expiry times when the cluster time is set back. Valid tokens keep their remaining lifetime. If a token was
+    /// created before the clock error and expired only because of it, the token becomes valid again.
     /// </summary>
     public static void SetTimeBack(StateTransaction transaction, long fromMs, long toMs)
     {

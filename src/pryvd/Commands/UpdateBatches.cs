@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Records which components were changed by one command, and rolls them back together. The planner makes them wait for each
-/// other's release steps.
+/// Tracks update batches. A batch is a set of components that one command changed. They are rolled back together, and each waits
+/// for the release steps of the others.
 /// </summary>
 internal static class UpdateBatches
 {
@@ -34,7 +34,8 @@ internal static class UpdateBatches
             return;
         }
 
-        // A component that is corrected during its update stays in its batch, and the others join that batch.
+        // If a component is changed again during its update, it stays in its existing batch. The other components in the command
+        // join that batch.
         var unfinished = updating.Find(component =>
             component.Batch > 0 && before.Components.GetValueOrDefault(component.Name) is { Update.IsTrial: true }
         );
@@ -45,7 +46,9 @@ internal static class UpdateBatches
         }
     }
 
-    /// <summary>Rolls back the other components of a batch, except those whose file forbids an automatic rollback.</summary>
+    /// <summary>
+    /// Rolls back the other components that were updated by the same command. Skips components that disable automatic rollback.
+    /// </summary>
     /// <param name="what">What happened to the component's version, such as "failed".</param>
     public static void RollBackOthers(StateTransaction transaction, Component component, string what)
     {

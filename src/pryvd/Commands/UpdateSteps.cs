@@ -151,7 +151,10 @@ internal static class UpdateSteps
         );
     }
 
-    /// <summary>Clears the verification marks, so that a canary that restarts later is treated like any other instance.</summary>
+    /// <summary>
+    /// Clears the flags that request a verification check, so that a canary instance that restarts later is treated like any
+    /// other instance.
+    /// </summary>
     private static void ClearVerification(StateTransaction transaction, Component component)
     {
         foreach (

@@ -12,8 +12,8 @@ namespace Pryvd.Commands;
 internal static class UserCommands
 {
     /// <summary>
-    /// Adds users. The reply lists the number of each user's instance. For a user that already existed, the number n is encoded
-    /// as -1 - n.
+    /// Adds users. The reply contains the instance number for each user. If the user already existed, instance number n is
+    /// encoded as -1 - n.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, IRecords records, AddUsers command)
     {
@@ -131,9 +131,7 @@ internal static class UserCommands
         return Reply.Ok();
     }
 
-    /// <summary>
-    /// Assigns a user to another instance, after a job has copied the user's data to that instance (invariant 11).
-    /// </summary>
+    /// <summary>Assigns a user to another instance, after a job has copied the user's data to that instance.</summary>
     /// <returns>The reason for rejecting the change, or null on success.</returns>
     public static string? Move(StateTransaction transaction, IRecords records, UserChange change)
     {
@@ -197,7 +195,7 @@ internal static class UserCommands
         }
     }
 
-    /// <summary>Adds back a user that was removed, for a job that has restored the data.</summary>
+    /// <summary>Re-adds a removed user after a job has restored the user's data.</summary>
     private static string? AddBack(StateTransaction transaction, IRecords records, UserChange change)
     {
         var user = new User(change.Component, change.Key, change.Name, change.To, transaction.Index)

@@ -5,7 +5,8 @@ using Pryvd.Model;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Validates and applies the variable writes that several commands carry. All writes are validated before any is applied.
+/// Validates and applies variable writes, which several kinds of commands contain. All writes are validated before any is
+/// applied.
 /// </summary>
 internal static class VarWrites
 {
@@ -68,7 +69,7 @@ internal static class VarWrites
         return reply;
     }
 
-    /// <summary>Returns the writes with their scope replaced by that of the node.</summary>
+    /// <summary>Returns the writes with their scope changed to the given node.</summary>
     public static IReadOnlyList<VarWrite> ForNode(IEnumerable<VarWrite> writes, string node) =>
         [.. writes.Select(write => new VarWrite(write) { Scope = VarScope.ForNode(node).ToString() })];
 
@@ -144,7 +145,7 @@ internal static class VarWrites
         var version = (old?.Version ?? 0) + 1;
         var item = new ExtraVar
         {
-            // All versions share one name object to save memory, because thousands of them are created.
+            // All versions of a variable share one name object. This saves memory, because thousands of versions are created.
             Name = old?.Name ?? name,
             Value = value,
             Sealed = @sealed,

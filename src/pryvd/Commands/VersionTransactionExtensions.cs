@@ -116,7 +116,7 @@ internal static class VersionTransactionExtensions
 
     /// <summary>
     /// Whether the component's current version is fully rolled out. If only the health checks changed, the instances must also
-    /// pass the new checks. Until 0.6: nodes of 0.2 skip this test.
+    /// pass the new checks. Until 0.6: version 0.2 nodes skip this test.
     /// </summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None

@@ -158,5 +158,5 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     }
 }
 
-/// <summary>The development cluster does not come up; the message says which node and why.</summary>
+/// <summary>The development cluster failed to start. The message names the node and the cause.</summary>
 public sealed class DevException(string message) : Exception(message);

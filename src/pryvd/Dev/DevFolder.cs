@@ -3,8 +3,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Dev;
 
 /// <summary>
-/// The data folder of a development cluster. When run as root, components may use their own Unix accounts, and those accounts
-/// must be able to reach their data in this folder.
+/// The data folder of a development cluster. If the cluster runs as root, components may use their own Unix accounts, which need
+/// access to their data in this folder.
 /// </summary>
 internal static class DevFolder
 {
@@ -26,7 +26,7 @@ internal static class DevFolder
             return Path.Combine(state, Name);
         }
 
-        // If data already exists in the home folder, keep using it.
+        // Keeps using the folder in the account's home directory if it already contains data.
         var inHome = Path.Combine(home, ".local", "state", Name);
         if (isRoot && !Directory.Exists(inHome))
         {

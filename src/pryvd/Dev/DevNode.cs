@@ -9,16 +9,16 @@ using Pryvd.Rpc;
 namespace Pryvd.Dev;
 
 /// <summary>
-/// One daemon of a development cluster. It runs in its own session, so that Ctrl-C reaches only this process. A watcher shell
-/// reads a pipe from this process and stops the daemon when the pipe closes, even if this process is killed.
+/// One daemon of a development cluster. The daemon runs in its own Unix session, so that Ctrl-C reaches only the 'pryvd dev'
+/// process. A watcher shell stops the daemon when a pipe from that process closes, which also happens if the process is killed.
 /// </summary>
 internal sealed class DevNode : IDisposable
 {
     private const int PeerPort = 7411;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
-    // The watcher checks its parent pid in /proc/self/status, so that it never signals a process that reused the pid of an exited
-    // daemon.
+    // The script of the watcher shell. It checks its parent pid in /proc/self/status before sending a signal, because the pid of
+    // an exited daemon may have been reused.
     private const string WatchScript = """
         log=$1 data=$2 program=$3 assembly=$4; shift 4; exec 3<&0
         (

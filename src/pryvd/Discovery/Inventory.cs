@@ -9,16 +9,18 @@ namespace Pryvd.Discovery;
 /// </summary>
 public static class Inventory
 {
-    /// <summary>How long a machine that never joined is retained after its source stops listing it.</summary>
+    /// <summary>How long to retain a machine that never joined, after its discovery source stops listing it.</summary>
     private const long MissingRetentionMs = 7L * 86_400_000;
 
     /// <summary>
-    /// Maximum size of one source in the cluster's state. The machines that have been missing longest are dropped first.
+    /// Maximum size of one discovery source's machine list in the cluster state. The machines that have been missing longest are
+    /// dropped first.
     /// </summary>
     private const int MaxCharacters = MachineList.MaxBytes;
 
-    /// <param name="known">The previous state of the source.</param>
-    /// <param name="listing">The source's latest response.</param>
+    /// <summary>Merges a discovery source's response into its stored machine list.</summary>
+    /// <param name="known">The previously stored list.</param>
+    /// <param name="listing">The discovery source's latest response.</param>
     /// <param name="isNode">Whether a node with the given name exists.</param>
     /// <param name="nowMs">The cluster time.</param>
     public static MachineSource Merge(MachineSource known, DiscoveryResult listing, Func<string, bool> isNode, long nowMs)

@@ -3,13 +3,14 @@ using Pryvd.Model;
 namespace Pryvd.Discovery;
 
 /// <summary>
-/// Decides when each source is polled: one interval after its last poll, or immediately if it is new or its setting changed.
+/// Decides when each discovery source is polled: one interval after its last poll, or immediately if it is new or its setting
+/// changed.
 /// </summary>
 public sealed class PollSchedule
 {
     private readonly Dictionary<string, (long Version, TimeSpan Next)> _nextPoll = new(StringComparer.Ordinal);
 
-    /// <summary>Returns the sources that are due and marks them as polled.</summary>
+    /// <summary>Returns the discovery sources that are due and marks them as polled.</summary>
     public IReadOnlyList<SourceSetting> TakeDue(IEnumerable<SourceSetting> sources, TimeSpan now)
     {
         var due = sources

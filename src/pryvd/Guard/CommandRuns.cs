@@ -66,7 +66,7 @@ internal sealed class CommandRuns(string marker)
 
     public void Cancel(GuardCaller caller, ulong id) => Kill(_runs.Where(run => run.Caller == caller && run.Id == id));
 
-    /// <summary>Sends a signal instead of killing, for commands that need to clean up first.</summary>
+    /// <summary>Sends a signal to a command, so that the command can clean up before it exits.</summary>
     public void Signal(GuardCaller caller, ulong id, int signal)
     {
         foreach (var run in _runs.Where(run => run.Caller == caller && run.Id == id))
@@ -98,7 +98,7 @@ internal sealed class CommandRuns(string marker)
         bool IsInContainer(string line) => line.StartsWith($"{prefix}inside.", StringComparison.Ordinal);
     }
 
-    // A single scan of the process table covers all commands, including processes that left their group.
+    // Kills the commands and all their processes, including those that left the process group. Scans the process table only once.
     private void Kill(IEnumerable<CommandRun> some)
     {
         var runs = some.Where(run => !run.IsKilled).ToList();

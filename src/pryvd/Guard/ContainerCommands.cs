@@ -16,8 +16,8 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     private const int MaxCommands = 200;
 
     /// <summary>
-    /// Maximum number of commands per container that the engine has not answered. The limit is high enough for one hook to undo
-    /// an unanswered hook, but stops repeated health checks from piling up.
+    /// Maximum number of commands per container that the container engine has not answered. The limit keeps repeated health
+    /// checks from piling up, but still lets a hook run to undo an earlier unanswered hook.
     /// </summary>
     internal const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;

@@ -48,7 +48,9 @@ internal sealed class DeathWatch : IDisposable
         SendGroups();
     }
 
-    /// <summary>Makes the shell kill the remaining groups. In an orderly shutdown the guard has already stopped them.</summary>
+    /// <summary>
+    /// Makes the helper shell kill the remaining process groups. In an orderly shutdown the guard has already stopped them.
+    /// </summary>
     public void Dispose()
     {
         _shell?.Dispose();

@@ -6,8 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Checks an executable before it is started, to provide a precise error. The wrapper programs that set limits and users report
-/// only a generic failure, and they treat a file that the kernel rejects as a shell script.
+/// Checks an executable before it is started, in order to report a precise error. The wrappers that set limits and users report
+/// only a generic failure. They also run any file that the kernel rejects as a shell script.
 /// </summary>
 internal static class ExecutableCheck
 {
@@ -18,7 +18,7 @@ internal static class ExecutableCheck
     private static readonly byte[] _elf = [0x7f, (byte)'E', (byte)'L', (byte)'F'];
     private static readonly Lazy<ushort> _ownMachine = new(() => MachineOf(Head("/proc/self/exe")));
 
-    /// <summary>ELF machine types that can also run another type: x86-64 runs i386, and arm64 runs arm.</summary>
+    /// <summary>Maps an ELF machine type to another type that it can also run: x86-64 runs i386, and arm64 runs arm.</summary>
     private static readonly Dictionary<ushort, ushort> _compatibleMachines = new() { [62] = 3, [183] = 40 };
 
     /// <exception cref="GuardException">The path is relative or is a folder.</exception>

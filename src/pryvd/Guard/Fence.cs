@@ -22,7 +22,8 @@ internal sealed class Fence : IDisposable
     private readonly Thread _thread;
     private bool _isClosed;
 
-    /// <param name="killed">Called after each kill, on the fence's thread.</param>
+    /// <summary>Starts the thread that kills process groups at their deadlines.</summary>
+    /// <param name="killed">Called on that thread after each kill.</param>
     public Fence(Action<RunKey, FenceCause> killed)
     {
         _killed = killed;

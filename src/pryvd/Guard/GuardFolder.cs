@@ -49,7 +49,7 @@ internal sealed record GuardFolder(string Path)
 
     public string EnvironmentOf(RunKey run) => System.IO.Path.Combine(UnitsPath, run.FileName);
 
-    /// <summary>The position up to which a container's output has been copied.</summary>
+    /// <summary>The file that records how much of a container's output has been copied to the log.</summary>
     public LogPosition PositionOf(RunKey run) => new(System.IO.Path.Combine(ContainersPath, run.FileName), TimeProvider.System);
 
     public IEnumerable<string> EnvironmentFiles() => Directory.EnumerateFiles(UnitsPath);
@@ -63,7 +63,7 @@ internal sealed record GuardFolder(string Path)
 
     public IEnumerable<string> PipeFiles() => Directory.EnumerateFileSystemEntries(PipesPath);
 
-    /// <summary>Where the guard of this folder listens, or would listen.</summary>
+    /// <summary>The path of the socket on which this folder's guard listens when it is running.</summary>
     public string Address() => AddressLines() is [var address, ..] ? address : DefaultSocket;
 
     /// <summary>Whether the last guard ran under a supervisor such as systemd, which will start it again.</summary>
@@ -77,7 +77,7 @@ internal sealed record GuardFolder(string Path)
     /// <summary>The pid of the guard that holds or last held this folder's lock. Empty if there never was one.</summary>
     public string LockHolderPid()
     {
-        // A FileStream would try to take its own lock on the file, which fails while the guard holds it.
+        // Opens the file with a system call. A FileStream would try to lock the file, which fails while the guard holds the lock.
         var file = Sys.Open(LockPath, Sys.ReadOnly | Sys.CloseOnExec, 0);
         if (file < 0)
         {

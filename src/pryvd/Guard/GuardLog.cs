@@ -84,7 +84,8 @@ internal sealed class GuardLog : IDisposable
     }
 
     /// <summary>
-    /// Waits for queued lines and takes them all. Returns an empty string once the log is disposed and drained.
+    /// Waits until lines are queued, then removes and returns all of them. Returns an empty string once the log is disposed and
+    /// the queue is empty.
     /// </summary>
     private string Take()
     {

@@ -3,7 +3,7 @@ namespace Pryvd.Guard;
 /// <summary>Command-line options of the guard.</summary>
 /// <param name="DataDir">Data folder of the guard's daemon.</param>
 /// <param name="Socket">Socket path, or null for the default in the data folder.</param>
-/// <param name="Detach">Run in a new session, and close the standard streams when ready.</param>
+/// <param name="Detach">Whether to run in a new Unix session and close the standard streams when ready.</param>
 public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
 {
     public const string Verb = "guard";

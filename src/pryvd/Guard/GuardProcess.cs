@@ -90,8 +90,8 @@ public static class GuardProcess
         {
             CancelAll(commands, containerCommands, holds, null);
 
-            // Kill any leased processes that remain. Some remain only if the guard failed, for example because it could not
-            // restart its cleanup shell.
+            // Kills any remaining processes that have a lease. This is needed only if the guard failed, for example because it
+            // could not restart its cleanup shell.
             runs.KillLeased();
         }
 

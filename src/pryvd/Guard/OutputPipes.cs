@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The two named pipes for the stdout and stderr of an instance's process. The process also opens the pipes for reading, so it
-/// gets no SIGPIPE when the guard dies, and unread output is preserved for the next guard.
+/// The two named pipes for the stdout and stderr of an instance's process. The process also holds the pipes open for reading. If
+/// the guard dies, the process therefore gets no SIGPIPE, and unread output is preserved for the next guard.
 /// </summary>
 internal sealed class OutputPipes : IDisposable
 {

@@ -61,7 +61,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// <summary>Supervises the container. Null if the program does not run in a container.</summary>
     public ContainerSupervisor? Supervisor { get; set; }
 
-    /// <summary>The deadline (lease or grace period) at which the container's main process was killed, if any.</summary>
+    /// <summary>Which deadline (lease or grace period) caused the container's main process to be killed, if any.</summary>
     public FenceCause Killed { get; set; }
 
     /// <summary>

@@ -48,7 +48,7 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 
         if (!IsOfThisBoot(record) && record.Run.End is { } end)
         {
-            // The timestamps come from the clock of a previous boot. Unadjusted, they would appear to be in the future.
+            // Adjusts the timestamps, which were taken before the last reboot and would otherwise appear to be in the future.
             record.Run.StartedBootMs -= end.EndedBootMs;
             end.EndedBootMs = 0;
         }
@@ -85,8 +85,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
             return;
         }
 
-        // Processes in the group may have outlived the main process. If the main process's pid has been reused, the whole group
-        // has already exited.
+        // Other processes in the process group may have outlived the main process. However, if the main process's pid has been
+        // reused, the whole group has already exited.
         if (IsOfThisBoot(run.Record) && ProcessTable.Find(run.Record.Run.Pid) is null)
         {
             if (!run.IsLeased)
@@ -121,8 +121,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // Recovers the pid if the previous guard died after starting a process but before recording it. The session leader is found
-    // by its marker environment variable.
+    // Recovers the pid if the previous guard died after starting a process but before recording it. Searches for the Unix session
+    // leader that has the marker environment variable.
     private void FindProcess(RunKey key, GuardRecord record)
     {
         if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsStartingUnit(record))

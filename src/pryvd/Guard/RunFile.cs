@@ -37,7 +37,7 @@ internal sealed class RunFile
         }
     }
 
-    /// <summary>The returned record is null if the file is damaged.</summary>
+    /// <summary>Opens an existing record file. The returned record is null if the file is damaged.</summary>
     public static (RunFile File, GuardRecord? Record) Open(string path) => (new RunFile(path), Parse(File.ReadAllBytes(path)));
 
     /// <exception cref="IOException">The record could not be written.</exception>

@@ -40,7 +40,9 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
             : null;
     }
 
-    /// <summary>Whether the key is safe to use as a file name. Input from the socket must never be able to name a path.</summary>
+    /// <summary>
+    /// Whether the key is safe to use as a file name. The check prevents path injection by callers of the guard's socket.
+    /// </summary>
     public bool IsValid => IsName(Component) && Ordinal >= 0 && Run >= 0 && (Part.Length == 0 || IsName(Part));
 
     public bool IsSameInstance(RunKey other) => Component == other.Component && Ordinal == other.Ordinal && Part == other.Part;

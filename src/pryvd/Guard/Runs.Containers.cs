@@ -28,8 +28,8 @@ internal sealed partial class Runs
     private IEnumerable<Run> Starting =>
         _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
 
-    // Units whose lease has expired, and starting containers that are no longer wanted. Their processes may be outside the main
-    // process group. A normal stop of a unit follows the unit's own settings instead.
+    // Units whose lease has expired, and starting containers that should no longer run. Their processes may be outside the main
+    // process group. Units that stop normally are excluded, because their own stop settings apply.
     private IEnumerable<Run> Unwanted =>
         _runs.Values.Where(run =>
             run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false })
@@ -128,7 +128,9 @@ internal sealed partial class Runs
             _ => throw new GuardException($"{key} is not running in a container."),
         };
 
-    /// <summary>Called after the container was removed. The last container of an instance also removes the network.</summary>
+    /// <summary>
+    /// Called after a container was removed. If it was the instance's last container, the instance's network is removed too.
+    /// </summary>
     public void ContainerRemoved(Run run)
     {
         if (!Alive.Any(other => other.Key.Instance.Parent == run.Key.Instance.Parent))

@@ -12,7 +12,7 @@ internal sealed partial class Runs
     private GuardRun Start(GuardOrder request, bool isOnHost, Func<Run, int> start) =>
         Find(request) is { } known ? known.Record.Run : StartNew(request, RequireNew(request, isOnHost), start).Record.Run;
 
-    /// <summary>Returns the process start that an earlier identical request created, or null.</summary>
+    /// <summary>Returns the process that an earlier identical request started, or null.</summary>
     public Run? Find(GuardOrder request) => Find(KeyOf(request));
 
     private static RunKey KeyOf(GuardOrder request) => new(request.Component, request.Ordinal, request.Run, request.Part);
@@ -102,7 +102,7 @@ internal sealed partial class Runs
         var pid = run.Record.Run.Pid;
         if (run.HasSettings && ProcessTable.Find(pid) is { } stat)
         {
-            // A program that has daemonized is not necessarily the leader of its process group.
+            // Records the actual process group, because a daemonized program is not necessarily the group's leader.
             run.Record.Group = stat.Group;
         }
 

@@ -3,9 +3,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Stops instances. Every process of an instance is signalled and gets the full grace period, even if the main process (such as a
-/// start script) exits first. The main process is not reaped until then, so that its pid, which is also the process group id,
-/// cannot be reused.
+/// Stops instances. Every process of an instance receives the stop signal and gets the full grace period, even if the main
+/// process (such as a start script) exits first. The main process is reaped last. This prevents reuse of its pid, which is also
+/// the process group id.
 /// </summary>
 internal sealed partial class Runs
 {
@@ -82,7 +82,8 @@ internal sealed partial class Runs
         var exit = run.IsChild ? run.Process?.PeekExit() : null;
         var pid = run.Record.Run.Pid;
 
-        // The pid of a zombie is not reused, so everything that needs the pid happens before reaping.
+        // Kills the process group before reaping the main process, because the pid cannot be reused while the process is a
+        // zombie.
         _ = Sys.Kill(-pid, PosixSignals.Kill);
         SignalAll(remaining, PosixSignals.Kill);
         var killed = fence.Remove(run.Key);
@@ -103,7 +104,8 @@ internal sealed partial class Runs
     }
 
     /// <summary>
-    /// Returns the live processes of each instance: those in its session and those with its marker environment variable.
+    /// Returns the live processes of each instance. A process belongs to an instance if it is in the instance's Unix session or
+    /// has its marker environment variable.
     /// </summary>
     private ILookup<Run, (int Pid, int Group)> ProcessesOf(HashSet<Run> wanted)
     {

@@ -21,7 +21,7 @@ internal sealed partial class Runs
     /// <summary>Sends the answer to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
-    /// <summary>Whether a leased unit, which must stop with this guard, is currently starting.</summary>
+    /// <summary>Whether a systemd unit with a lease is currently starting. Such a unit must stop when this guard stops.</summary>
     public bool IsStartingLeasedUnit => Starting.Any(run => run is { IsUnit: true, IsLeased: true });
 
     private UnitWatch Watch =>
@@ -84,6 +84,7 @@ internal sealed partial class Runs
         }
     }
 
+    /// <summary>Records that systemd has accepted the start of a unit, and builds the reply.</summary>
     /// <param name="pid">0 if the unit starts later.</param>
     private GuardReply OnStartAccepted(Run run, int pid, ulong id)
     {
@@ -114,7 +115,9 @@ internal sealed partial class Runs
         return new GuardReply { Id = id, Refusal = GuardRejections.ToProto(rejection) };
     }
 
-    /// <summary>Returns the process markers of units that must be stopped but that systemd has not stopped yet.</summary>
+    /// <summary>
+    /// Returns the marker environment variables of units that should have stopped but that systemd has not stopped yet.
+    /// </summary>
     private HashSet<string> PendingUnitMarkers()
     {
         _inDoubt.Keys.Where(unit => !Watch.IsInDoubt(unit)).ToList().ForEach(unit => _inDoubt.Remove(unit));
@@ -142,7 +145,7 @@ internal sealed partial class Runs
         OnStarted(run);
         if (run.Record.StopAsked)
         {
-            // A stop was requested before there was a process to signal.
+            // Sends the stop signal now. The stop was requested earlier, when the unit had no process yet.
             Stop(run.Key, run.StopPolicy.Signal, run.StopPolicy.GraceMs);
         }
     }
@@ -161,8 +164,8 @@ internal sealed partial class Runs
         );
 
     /// <summary>
-    /// Stops a unit according to its own settings. If the unit has stop commands, systemd runs them; otherwise the processes are
-    /// signalled according to KillMode. Signals are also used during a machine shutdown, when systemd would delay the stop
+    /// Stops a unit according to its own settings. If the unit has stop commands, systemd runs them. Otherwise the processes are
+    /// signalled according to KillMode. During a machine shutdown, signals are always used, because systemd would delay the stop
     /// commands until the guard has exited.
     /// </summary>
     private void StopBySettings(Run run, int signal) => RunOnThread(run, () =>

@@ -14,8 +14,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     private const int SaveRetryIntervalMs = 1_000;
 
     /// <summary>
-    /// The environment variable that identifies all processes from one start of an instance, even processes that leave the
-    /// session.
+    /// Name of the environment variable that marks all processes from one start of an instance, including processes that leave
+    /// its Unix session.
     /// </summary>
     public const string MarkerVariable = "PRYVD_RUN";
 
@@ -208,7 +208,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     {
         if (run.Record.BootId != ProcessTable.BootId)
         {
-            // The program ended before the last reboot, so its end time is set to the start of the current boot clock.
+            // Sets the end time to 0 (the time of boot), because the program ended before the last reboot.
             end.EndedBootMs = 0;
         }
 

@@ -7,9 +7,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Starts processes with posix_spawn. Instances are started through prlimit (<see cref="OpenFileLimit"/>), which then execs the
-/// program, and through setpriv (util-linux) if they run as another user. Only the guard's main thread may use this class,
-/// because the working directory is process-wide.
+/// Starts processes with posix_spawn. An instance is started through prlimit (<see cref="OpenFileLimit"/>), which then executes
+/// the program. setpriv (util-linux) is added if the instance runs as another user. Only the guard's main thread may use this
+/// class, because the working directory is process-wide.
 /// </summary>
 internal static class Spawner
 {
@@ -20,7 +20,7 @@ internal static class Spawner
     private const string SystemdRunPath = "/usr/bin/systemd-run";
     private static readonly string[] _setprivPaths = ["/usr/bin/setpriv", "/bin/setpriv"];
 
-    /// <summary>Starts an instance's program in a new session and process group, and returns its pid.</summary>
+    /// <summary>Starts an instance's program in a new Unix session and process group, and returns its pid.</summary>
     /// <exception cref="GuardException">The program could not be started; no process remains.</exception>
     public static int Spawn(GuardOrder request, IEnumerable<string> environment, OutputPipes pipes)
     {

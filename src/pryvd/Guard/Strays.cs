@@ -4,7 +4,7 @@ namespace Pryvd.Guard;
 
 /// <summary>
 /// Kills leftover processes of instances that must no longer run. The processes are found by a marker environment variable, even
-/// if they left the instance's session.
+/// if they left the instance's Unix session.
 /// </summary>
 internal sealed class Strays(GuardLog log)
 {
@@ -14,7 +14,9 @@ internal sealed class Strays(GuardLog log)
     private readonly Dictionary<string, long> _nextBootMs = [];
     private readonly HashSet<int> _killed = [];
 
-    /// <summary>Adds the marker of a program that has ended, so that the next scan kills its leftover processes.</summary>
+    /// <summary>
+    /// Registers the marker environment variable of a program that has ended, so that the next scan kills its leftover processes.
+    /// </summary>
     public void Add(string marker) => _markers.Add(marker);
 
     /// <summary>Kills all marked processes in a single scan of the process table.</summary>

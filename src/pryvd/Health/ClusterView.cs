@@ -5,13 +5,13 @@ using Pryvd.Model.Components;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The node reports that this leader has received since it was elected. Approximate, local to the leader and not replicated (O2).
+/// The node reports that this leader has received since it was elected. The data is approximate and is not replicated.
 /// </summary>
 public sealed record ClusterView
 {
     private ClusterView(TimeSpan listeningSince) => ListeningSince = listeningSince;
 
-    /// <summary>Reports sent before this time were not received by this leader.</summary>
+    /// <summary>When this leader began to receive node reports.</summary>
     public TimeSpan ListeningSince { get; private init; }
 
     private ImmutableDictionary<NodeId, NodeView> Nodes { get; init; } = ImmutableDictionary<NodeId, NodeView>.Empty;
@@ -61,7 +61,7 @@ public sealed record ClusterView
             Awaited = Awaited.ToImmutableDictionary(node => node.Key, node => node.Value + pause),
         };
 
-    /// <summary>Sets the nodes that are expected to report. For newly added nodes, the wait starts now (H2).</summary>
+    /// <summary>Sets the nodes that are expected to report. For newly added nodes, the report timeout starts now.</summary>
     public ClusterView Await(IEnumerable<NodeId> nodes, TimeSpan now) =>
         this with
         {
@@ -84,8 +84,8 @@ public sealed record ClusterView
     }
 
     /// <summary>
-    /// Whether the node has confirmed that the instance stopped as requested. The node must have applied the assignment and the
-    /// latest status, report no different state, and claim no lease for the instance.
+    /// Whether the node has confirmed that the instance stopped as requested. This requires that the node has applied the
+    /// assignment and the latest status. Its report must also match that status and claim no lease for the instance.
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted

@@ -17,8 +17,7 @@ public sealed record DiskSpaceTrend
     private const long MaxFullThreshold = 64 * Mebibyte;
 
     /// <summary>
-    /// A disk counts as healthy again only when this multiple of the threshold is free. Otherwise the state would flap with every
-    /// file.
+    /// A disk counts as healthy again only when its free space reaches the threshold times this factor. This prevents flapping.
     /// </summary>
     private const double Hysteresis = 1.25;
 

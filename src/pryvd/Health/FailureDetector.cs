@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Health;
 
 /// <summary>
-/// Decides which nodes are unresponsive and which have recovered (H2, H6). Only a node's own reports to this leader count. No
-/// node is marked unresponsive while it is more likely that the leader itself is cut off.
+/// Decides which nodes are unresponsive and which have recovered, based only on the reports that each node sends to this leader.
+/// If the leader itself is probably cut off from the network, no node is marked unresponsive.
 /// </summary>
 public static class FailureDetector
 {
@@ -52,8 +52,8 @@ public static class FailureDetector
     }
 
     /// <summary>
-    /// Whether the node had caught up at its last report. Entries committed since the previous report do not count, because under
-    /// load a node always lacks some.
+    /// Whether the node had caught up with the log at its last report. Entries committed since the report before that are
+    /// ignored, because a busy node always lags slightly.
     /// </summary>
     public static bool HasCaughtUp(NodeView node, long applied) => Math.Min(applied, node.Due) - node.Applied < MaxLag;
 
@@ -86,8 +86,8 @@ public static class FailureDetector
         || node is { State: NodeState.Commissioning, Transitions: > 1 };
 
     /// <summary>
-    /// Returns how long the node's report is overdue. During a planned stop, the grace period is subtracted until the node
-    /// reports that it is running again.
+    /// Returns how long the node's report is overdue. If the node announced a planned stop and has not yet reported its restart,
+    /// the grace period is subtracted.
     /// </summary>
     private static TimeSpan SilenceOf(Node node, ClusterState state, ClusterView view, TimeSpan now) =>
         view.Find(node.Id) is { Stopping: false }

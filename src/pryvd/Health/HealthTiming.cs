@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Health;
 
 /// <summary>
-/// All timeouts that are derived from the dead timeout. They are measured on monotonic clocks, each of which may drift by
-/// <see cref="Drift"/>.
+/// The timeouts derived from the dead timeout, which is the time without reports after which a node is declared dead. All are
+/// measured on monotonic clocks, each of which may drift by <see cref="Drift"/>.
 /// </summary>
 public sealed record HealthTiming
 {
@@ -17,8 +17,8 @@ public sealed record HealthTiming
     private HealthTiming(TimeSpan dead, TimeSpan previous) => (Configured, Dead) = (dead, previous > dead ? previous : dead);
 
     /// <summary>
-    /// Time without reports after which a node is declared dead. This is the configured timeout, or a longer previous timeout
-    /// that still applies.
+    /// Time without reports after which a node is declared dead. After the setting is lowered, this may still be the previous,
+    /// longer value.
     /// </summary>
     public TimeSpan Dead { get; }
 
@@ -40,7 +40,7 @@ public sealed record HealthTiming
     /// <summary>Duration of a lease, measured on the holder's clock from the moment the holder sent its report.</summary>
     public TimeSpan LeaseTtl => LeaseShareOf(Configured);
 
-    /// <summary>The longest lease that can be valid, whichever leader granted it.</summary>
+    /// <summary>The maximum duration of any lease, including leases granted by previous leaders.</summary>
     public TimeSpan MaxLease => LeaseShareOf(Dead);
 
     public static HealthTiming From(ClusterState state) =>

@@ -4,8 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The leases that this leader has granted (invariant 7, H4). An instance is not reassigned while its lease may be valid. Leases
-/// granted by previous leaders are unknown, but all have expired once this leader has led for the maximum lease duration.
+/// The leases that this leader has granted. An instance is not reassigned while its lease may be valid (invariant 7). Leases
+/// granted by previous leaders are unknown. They are treated as expired once this node has been leader for the maximum lease
+/// duration.
 /// </summary>
 public sealed record LeaseTable
 {

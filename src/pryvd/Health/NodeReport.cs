@@ -40,7 +40,7 @@ public sealed record NodeReport
     /// <summary>The daemon is about to stop as planned.</summary>
     public bool Stopping { get; init; }
 
-    /// <summary>Progress of the work that jobs have assigned to the node.</summary>
+    /// <summary>Progress of the job steps that are assigned to the node.</summary>
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
     /// <summary>Replication positions of the replicas on this node, if they report a position.</summary>

@@ -67,7 +67,7 @@ public sealed record NodeView
     public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } =
         ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
-    /// <summary>The positions 30 to 60 seconds ago, or null if not known yet.</summary>
+    /// <summary>The replication positions 30 to 60 seconds ago, or null if not known yet.</summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition>? OldPositions { get; init; }
 
     /// <summary>The sample that becomes <see cref="OldPositions"/> next.</summary>

@@ -5,8 +5,7 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Health;
 
 /// <summary>
-/// Decides which dead nodes are removed permanently under the policy <c>pryvd.retire_after_minutes</c> (M10), and what prevents
-/// retiring one.
+/// Decides whether a dead node can be retired, that is, removed permanently under the setting <c>pryvd.retire_after_minutes</c>.
 /// </summary>
 public static class Retirement
 {
@@ -17,8 +16,8 @@ public static class Retirement
     private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Returns the setting that decides when the node is retired. For a node that has left its discovery list, that is the
-    /// setting with the shorter time.
+    /// Returns the setting that controls when the node is retired. If the node is no longer listed by its discovery source, two
+    /// settings apply and the one with the shorter time is returned.
     /// </summary>
     public static SettingRule PolicyFor(ClusterState state, Node node)
     {

@@ -51,7 +51,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     }
 
     /// <summary>
-    /// Formats the entry immediately. Otherwise thousands of queued objects would survive each garbage collection and be copied.
+    /// Formats the log entry immediately and buffers only the text. Queued entry objects would survive garbage collections, which
+    /// would then have to copy thousands of them.
     /// </summary>
     public void Emit(LogEvent logEvent)
     {

@@ -4,8 +4,8 @@ using Serilog.Parsing;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// A log entry stored as a single property value. Used for entries that occur thousands of times per second, where a message
-/// template would allocate about fifteen objects each.
+/// A log entry stored as a single property value, to reduce allocations. Used for entries that occur thousands of times per
+/// second. A message template would allocate about fifteen objects per entry.
 /// </summary>
 internal abstract class CompactLogEntry : LogEventPropertyValue
 {

@@ -20,7 +20,7 @@ public sealed record DaemonOptions
     /// <summary>The folder with this node's state.</summary>
     public required string DataDir { get; init; }
 
-    /// <summary>Keys and certificates; identity/ in the data folder unless set.</summary>
+    /// <summary>The folder for keys and certificates. Defaults to identity/ in the data folder.</summary>
     public required string IdentityDir { get; init; }
 
     public required string Socket { get; init; }
@@ -42,17 +42,20 @@ public sealed record DaemonOptions
 
     public required IReadOnlyDictionary<string, string> Tags { get; init; }
 
-    /// <summary>The node's duties. They are reported to the cluster as tags.</summary>
+    /// <summary>The node's roles. They are reported to the cluster as tags.</summary>
     public IReadOnlyList<Duty> Duties { get; init; } = Model.Duties.Defaults;
 
-    /// <summary>All tags that the node reports, including its duties.</summary>
+    /// <summary>All tags that the node reports, including the tags for its roles.</summary>
     public TagSet ReportedTags => TagSet.From(Tags.Concat(Model.Duties.TagsOf(Duties)));
 
     public required LogEventLevel LogLevel { get; init; }
 
     public required LogFormat LogFormat { get; init; }
 
-    /// <summary>Members of a cluster to join automatically, for machine images. Empty if an operator joins the node.</summary>
+    /// <summary>
+    /// Addresses of cluster members through which this node joins automatically, as used in machine images. Empty if an operator
+    /// joins the node manually.
+    /// </summary>
     public required IReadOnlyList<HostAndPort> Peers { get; init; }
 
     /// <summary>The file with the token for the automatic join.</summary>
@@ -76,7 +79,7 @@ public sealed record DaemonOptions
     /// <summary>The address at which host names of routes are served over DNS, or null to disable it.</summary>
     public IPEndPoint? Dns { get; init; }
 
-    /// <summary>UDP port for StatsD lines of this machine; null for none.</summary>
+    /// <summary>The UDP port that receives StatsD metrics from this machine, or null to disable it.</summary>
     public int? Statsd { get; init; }
 
     /// <summary>The OpenTelemetry endpoint to which metrics are sent, or null to disable it.</summary>

@@ -12,10 +12,10 @@ internal sealed class DiskReserve
     /// <summary>How urgent a write is.</summary>
     public enum Urgency
     {
-        /// <summary>The node must persist the data before it can act.</summary>
+        /// <summary>An urgent write: the node cannot continue until the data is on disk.</summary>
         Now,
 
-        /// <summary>The write can be postponed, so it must not use the chunks reserved for urgent writes.</summary>
+        /// <summary>The write can be postponed, so it must not use the disk space reserved for urgent writes.</summary>
         CanWait,
 
         /// <summary>The write never uses the reserve and fails if the disk is full. Used for copying data.</summary>
@@ -25,7 +25,7 @@ internal sealed class DiskReserve
     public const long ChunkBytes = 256 << 10;
     public const int ChunkCount = 64;
 
-    /// <summary>Number of chunks that only urgent writes may use.</summary>
+    /// <summary>Number of reserve files that only urgent writes may delete to free disk space.</summary>
     public const int UrgentChunks = 24;
 
     /// <summary>A reserve chunk is created only if more than this many bytes remain free afterwards.</summary>
@@ -83,7 +83,7 @@ internal sealed class DiskReserve
             }
             catch (IOException failure) when (TryReleaseFor(failure, tries))
             {
-                // The released space is available now, unless another writer took it first.
+                // Retry the write. Reserved disk space was just released, although another writer may use it first.
             }
         }
     }

@@ -11,8 +11,8 @@ internal static class FrontDoorFile
     public const string Certificates = "certificates";
 
     /// <summary>
-    /// The variable that 'https enable' sets. It holds the <see cref="Fingerprint"/> of the components as pryvd last applied
-    /// them, so a different fingerprint means that an operator has changed them.
+    /// The variable in which 'https enable' stores the <see cref="Fingerprint"/> of the components that it applied. If the
+    /// current fingerprint differs, an operator has changed the components.
     /// </summary>
     public const string FingerprintKey = "https.builtin";
 

@@ -2,7 +2,7 @@ using Serilog.Events;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The audience of a log entry. Every entry has a category (V4).</summary>
+/// <summary>The categories of log entries, by intended audience. Every entry has a category.</summary>
 public static class LogCategory
 {
     /// <summary>Name of the log property that holds the category.</summary>

@@ -1,7 +1,9 @@
 namespace Pryvd.Hosting;
 
-/// <summary>Background work that repeats. The interval is the delay between the end of one run and the start of the next.</summary>
-/// <param name="Name">Names the work in logs and alerts, in the middle of a sentence, such as "certificate renewal".</param>
+/// <summary>
+/// A background task that repeats. The interval is the delay between the end of one execution and the start of the next.
+/// </summary>
+/// <param name="Name">The task's name as used within a sentence in logs and alerts, such as "certificate renewal".</param>
 public sealed record PeriodicTask(string Name, TimeSpan Interval, Func<CancellationToken, Task> Run)
 {
     public PeriodicTask(string name, TimeSpan interval, Action run)
@@ -11,10 +13,13 @@ public sealed record PeriodicTask(string Name, TimeSpan Interval, Func<Cancellat
             return Task.CompletedTask;
         }) { }
 
-    /// <summary>Whether the first run waits for one interval. By default it starts at once.</summary>
+    /// <summary>Whether the task waits one interval before it first executes. By default it starts immediately.</summary>
     public bool DelaysFirstRun { get; init; }
 
-    /// <summary>Repeats the work until <paramref name="ended"/> completes or <paramref name="stop"/> is cancelled. A failed run throws.</summary>
+    /// <summary>
+    /// Repeats the task until <paramref name="ended"/> completes or <paramref name="stop"/> is cancelled. Throws if an execution
+    /// fails.
+    /// </summary>
     public async Task RunAsync(TimeProvider clock, Task ended, CancellationToken stop = default)
     {
         if (DelaysFirstRun)

@@ -26,7 +26,7 @@ internal sealed class SafeChown
         _folder = folder;
         var names = new Dictionary<ulong, (uint Seen, uint All)>();
 
-        // Scan the main folder last, because the other folders with hard links to its files may be deleted during the scan.
+        // Scan the target folder last. The other folders, which hold hard links to its files, may be deleted during the scan.
         foreach (
             var line in copies
                 .Append(folder)

@@ -38,7 +38,9 @@ internal static class Subvolumes
         DurableFile.CreateFolder(folder);
     }
 
-    /// <summary>Whether a snapshot would be complete. It lacks the mounts and subvolumes inside the folder.</summary>
+    /// <summary>
+    /// Whether a Btrfs snapshot would contain everything in the folder. Snapshots omit nested mounts and subvolumes.
+    /// </summary>
     public static bool CanSnapshot(string folder)
     {
         using var source = Libc.Open(folder, Libc.CloseOnExec);

@@ -131,8 +131,8 @@ public sealed class ClusterAuthority : IDisposable
         var request = new CertificateRequest(subject.Build(), publicKey, HashAlgorithmName.SHA256);
         CertificateProfile.AddForNode(request, name, Certificate);
 
-        // The validity is deliberately not limited to that of the CA certificate, whose dates are permanently wrong if the
-        // cluster was created with a wrong clock.
+        // The certificate may deliberately be valid outside the validity period of the CA certificate. The CA's dates are
+        // permanently wrong if the cluster was created with a wrong clock.
         return request.Create(
             Certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(_key),

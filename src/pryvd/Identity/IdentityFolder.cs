@@ -30,8 +30,8 @@ public sealed class IdentityFolder(string path)
     private string SealingKeyPath => In("sealing.key");
 
     /// <summary>
-    /// Returns the private key for the next certificate request. The key is reused until the certificate is installed, so that a
-    /// join can be repeated after a crash: a join token works only with the key that first used it.
+    /// Returns the private key for the next certificate request. The same key is returned until the certificate is installed.
+    /// This allows retrying a join after a crash, because a join token is bound to the first key that uses it.
     /// </summary>
     public ECDsa NextKey() => PrivateKeys.ReadSigning(ReadOrCreate(NextKeyPath, CreateSigningKey), NextKeyPath);
 

@@ -20,7 +20,7 @@ public sealed class JoinToken
     private const int ChecksumLength = 8;
     private const int MaxLength = 256;
 
-    // Messages echo at most this many characters, so that a token without its dots does not leak the secret.
+    // Error messages show at most this many characters of a token, so that a malformed token does not leak its secret.
     private const int ShownLength = 8;
 
     private readonly string _secret;

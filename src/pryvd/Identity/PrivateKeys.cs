@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>Reads P-256 keys, with errors that name the source.</summary>
+/// <summary>Reads P-256 private keys. Error messages say where the key came from.</summary>
 internal static class PrivateKeys
 {
     private const string P256 = "1.2.840.10045.3.1.7";

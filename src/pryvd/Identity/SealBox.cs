@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The inner part of every envelope: header ‖ ciphertext ‖ tag under AES-256-GCM. Key and nonce are both derived
-/// (HKDF-SHA256) from a secret and a salt that is fresh for each envelope, so no nonce is ever used twice with one key.
-/// The header (version, kind, salt) and the context are authenticated.
+/// Encrypts and decrypts with AES-256-GCM. The encrypted envelope is header ‖ ciphertext ‖ tag. Key and nonce are derived with
+/// HKDF-SHA256 from a secret and a new salt for each envelope, so a nonce is never reused with the same key. The header (version,
+/// kind, salt) and the context are authenticated.
 /// </summary>
 internal static class SealBox
 {
@@ -114,7 +114,7 @@ public enum SealFault
     /// <summary>The value was sealed with a different key.</summary>
     OtherKey,
 
-    /// <summary>Changed since it was sealed, sealed for another context, or opened with the wrong private key.</summary>
+    /// <summary>The encrypted data was modified, or was decrypted with the wrong context or private key.</summary>
     Tampered,
 
     /// <summary>The value exceeds the size limit.</summary>

@@ -66,8 +66,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
 
         if (record.Group == DaemonOptions.DefaultGroup && state.Commissioned.ContainsKey(record.Name))
         {
-            // A node without a configured group reports the default group. In that case, use the group that the cluster has
-            // stored for the node's name (M4).
+            // Use the node group that the cluster has stored for this node name if the node reports the default group. A node
+            // reports the default when no group is configured.
             record.Group = state.Commissioned[record.Name].Group is { Length: > 0 } remembered ? remembered : record.Group;
         }
 
@@ -198,8 +198,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// Returns the snapshot time of each instance's standby, for the instances on the given node. Standbys that have not been
-    /// reported are omitted.
+    /// For each instance on the given node, returns the time of its standby snapshot. Standbys that have not been reported are
+    /// omitted.
     /// </summary>
     private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) =>
         (
@@ -356,8 +356,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// Rejects a member id that is already in use, unless the request is a retry with the same key. A node with an empty log must
-    /// not vote under the id of a member whose log was lost.
+    /// Rejects a Raft member id that is already in use, unless the request is a retry with the same key. Otherwise a node that
+    /// lost its log could vote again under its old id.
     /// </summary>
     private static void RequireNewMember(MemberSession session, Node? known, NodeCertificateRequest request, string member)
     {
@@ -391,7 +391,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         }
     }
 
-    /// <summary>A newly elected leader has no node reports yet, so the caller is made to retry shortly.</summary>
+    /// <summary>Asks the caller to retry shortly if this leader was just elected and has no node reports yet.</summary>
     private static void RequireReports(MemberSession session)
     {
         var reportsDue = 2 * HealthTiming.From(session.Store.Read().State).ReportInterval;

@@ -10,7 +10,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Starts a backup of everything when the backup schedule is due (S5).</summary>
+/// <summary>Starts a backup of everything in the cluster when the backup schedule is due.</summary>
 internal sealed class BackupScheduler(MemberSession session)
 {
     public async Task RunAsync(ClusterState state)

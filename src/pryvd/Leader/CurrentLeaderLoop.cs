@@ -12,7 +12,7 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Gives access to the leader loop of the current session: routes reports to it and exposes its view of the cluster.
+/// Provides access to the running leader loop: forwards node reports to the loop and exposes its view of the cluster.
 /// </summary>
 internal sealed class CurrentLeaderLoop(NodeHost host)
 {
@@ -29,10 +29,12 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     public TimeSpan? SilenceOf(NodeId node) =>
         Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
 
-    /// <summary>Looks up the score that each node reports. Null while this leader has no view yet.</summary>
+    /// <summary>
+    /// A function that returns the placement score reported by a node. Null until this leader has a view of the cluster.
+    /// </summary>
     public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
 
-    /// <summary>The input for the next plan, or null while this leader has no view yet.</summary>
+    /// <summary>The planner's current input, or null until this leader has a view of the cluster.</summary>
     public PlanInput? Input => _runner?.Input;
 
     /// <summary>Why failure detection is paused, or null if it is not paused.</summary>
@@ -71,7 +73,7 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         var session = host.RequireSession();
         if (!IsOwnReport(session, report, actor))
         {
-            // A new leader may first have to apply the entry in which its predecessor admitted the node.
+            // Wait until this leader has applied all committed entries. The previous leader may have just admitted the node.
             _ = await session.ReadIndexAsync().WaitAsync(cancel) ?? throw new NotLeaderException();
             if (!IsOwnReport(session, report, actor))
             {
@@ -97,8 +99,11 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     private static bool IsOwnReport(ClusterSession session, AgentReport report, Actor actor) =>
         session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name == actor.Node;
 
-    /// <summary>The leader loop's last view combined with the current state, for answering calls to the leader.</summary>
-    /// <exception cref="NotLeaderException">There is no view yet.</exception>
+    /// <summary>
+    /// The planner input, built from the leader loop's latest node reports and the current cluster state. Used to answer calls to
+    /// the leader.
+    /// </summary>
+    /// <exception cref="NotLeaderException">The leader has no view of the cluster yet.</exception>
     public PlanInput InputNow =>
         _runner?.Input is { } input
             ? input with

@@ -11,12 +11,11 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Decommissions nodes that have been dead for longer than the policy allows (M10), one at a time. The reason for keeping a node
-/// is reported once.
+/// Decommissions nodes that have been dead for longer than the configured time, one at a time. If a node cannot be removed, the
+/// reason is reported once.
 /// </summary>
-/// <param name="session">The leader's session.</param>
 /// <param name="members">Removes the nodes from the cluster.</param>
-/// <param name="unresponsiveFor">Returns how long this leader has had no report from a node, or null while failure detection is
+/// <param name="unresponsiveFor">Returns the time since a node last reported to this leader, or null while failure detection is
 /// paused.</param>
 internal sealed class DeadNodeRetirer(MemberSession session, Members members, Func<NodeId, TimeSpan?> unresponsiveFor)
 {

@@ -9,7 +9,7 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Transfers leadership to a healthy voter when the leader's disk is full or slow, because every write waits for that disk (M14).
+/// Transfers leadership to a healthy voter when the leader's disk is full or slow, because every write waits for that disk.
 /// </summary>
 internal sealed class DiskFaultHandover(NodeHost host, MemberSession session)
 {

@@ -14,17 +14,19 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Maintains the components that 'https enable' has applied. It upgrades them with the program, unless an operator has changed
-/// them, and starts the certificate check when the host names change.
+/// Maintains the components that 'https enable' created. Upgrades these components when pryvd is upgraded, unless an operator has
+/// changed them. Also starts the certificate check when the host names change.
 /// </summary>
 internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The first delay before a name that does not lead to the proxies is checked again. It doubles each time.</summary>
+    /// <summary>
+    /// Initial delay before rechecking a host name that does not point to the proxies. The delay doubles with each retry.
+    /// </summary>
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(20);
 
-    /// <summary>Beyond this delay, the component's own schedule checks the names.</summary>
+    /// <summary>Maximum retry delay. After that, host names are checked only on the component's regular schedule.</summary>
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromHours(1);
 
     private static readonly string[] InputKeys = ["https.email", "https.hosts", "https.server", "https.server_ca", "https.pem"];
@@ -67,7 +69,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
 
     private async Task UpgradeAsync(ClusterState state, List<Component> components, string recorded)
     {
-        // In a cluster of mixed versions, each new leader would apply its own file.
+        // While nodes run different pryvd versions, each new leader would replace the HTTPS components with its own built-in
+        // version.
         var builtIn = FrontDoorFile.Fingerprint(BuiltInSpecs.Value);
         if (recorded == builtIn || state.Nodes.Active.Any(node => node.Version != LocalNodeInfo.Version))
         {
@@ -96,7 +99,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
             await ProposeAsync(cause, envelope => envelope.PutComponent = new PutComponent { Writes = { writes } });
         }
 
-        // If the update fails and is rolled back, the components no longer match this fingerprint, so it is not repeated.
+        // Record the new fingerprint. If the update fails and is rolled back, the components no longer match the fingerprint,
+        // which prevents another attempt.
         var record = new VarWrite
         {
             Scope = VarScope.Cluster.ToString(),
@@ -139,7 +143,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
     }
 
     /// <summary>
-    /// There are no extra checks after a failed request, because certificate authorities limit failed requests.
+    /// Whether the host names should be checked again now. False after a failed certificate request, because certificate
+    /// authorities rate-limit failed requests.
     /// </summary>
     private bool IsRetryDue(ClusterState state)
     {

@@ -12,11 +12,11 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Moves instances off nodes that are short of resources, one at a time and within the configured hourly limit (S3).
+/// Moves instances off nodes that are short of resources, one at a time and within the configured hourly limit.
 /// </summary>
-/// <param name="input">The planner's view of the cluster, or null while this leader has none yet.</param>
-/// <param name="pressureDuration">How long a node must be short of resources, also after the last move, because its score changes
-/// slowly.</param>
+/// <param name="input">The planner's view of the cluster, or null if not available yet.</param>
+/// <param name="pressureDuration">How long a node must be short of resources before a move. The wait restarts after each move,
+/// because the node's score changes slowly.</param>
 internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInput?> input, TimeSpan pressureDuration)
 {
     /// <summary>Minimum time between checks, because finding a destination scans all nodes.</summary>

@@ -18,8 +18,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The housekeeping that a leader repeats while it leads: the bootstrap command, new epochs, keys for future voters, marking
-/// nodes ready, expiring unfinished joins, and the cluster version. Each step works from the current state.
+/// The leader's periodic housekeeping. It proposes the bootstrap command, starts new epochs, sends the cluster keys to future
+/// voters, marks nodes ready, expires unfinished joins and updates the cluster version. Each task reads the current state.
 /// </summary>
 internal sealed class LeaderDuties(
     NodeHost host,
@@ -33,7 +33,8 @@ internal sealed class LeaderDuties(
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// The interval between rounds when no work is pending and no log entry was applied. Scheduled tasks tolerate this delay.
+    /// The interval between housekeeping passes when nothing is pending and no log entry was applied. Scheduled tasks tolerate
+    /// this delay.
     /// </summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
@@ -82,7 +83,7 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Runs all duties once. Returns true if nothing is pending, so that the next round may wait for a state change.
+    /// Runs all housekeeping tasks once. Returns true if nothing is pending, so that the caller can wait for a state change.
     /// </summary>
     private async Task<bool> RoundAsync()
     {
@@ -159,7 +160,7 @@ internal sealed class LeaderDuties(
         }
     }
 
-    /// <summary>A duty that fails is retried in the next round and does not block the others.</summary>
+    /// <summary>Runs one housekeeping task. A failed task does not block the others and is retried in the next pass.</summary>
     private async Task TryAsync(string duty, Func<Task> action)
     {
         try
@@ -221,8 +222,9 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Sends the cluster keys to members, which need them before they may vote. Voters always receive the keys. Learners receive
-    /// them while a voter is missing, unresponsive or about to be replaced. Failed sends are retried in the next round.
+    /// Sends the cluster keys to Raft members, which need the keys before they may vote. Voters always receive the keys. Learners
+    /// receive them only while a voter is missing, unresponsive or about to be replaced. Failed sends are retried in the next
+    /// pass.
     /// </summary>
     private async Task SendKeysAsync(ClusterState state)
     {
@@ -325,8 +327,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Updates the Raft members from the node records: a changed address is used for replication, and a node that is no longer a
-    /// manager stops voting.
+    /// Updates the Raft configuration from the node records. Applies address changes, and takes the vote from nodes that no
+    /// longer have the manager role.
     /// </summary>
     private async Task SyncMembersAsync(ClusterState state)
     {
@@ -407,9 +409,9 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Purges deleted components whose retention period has expired. A component that was restored in the meantime has a new
-    /// version and is skipped. After a long time without commands, the current time is recorded first, because that shifts the
-    /// expiry times.
+    /// Purges deleted components whose retention period has expired, skipping any that were restored in the meantime. If the
+    /// cluster has applied no command for a long time, the current time is recorded first, because recording it shifts the expiry
+    /// times.
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {

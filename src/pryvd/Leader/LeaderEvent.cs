@@ -26,9 +26,9 @@ public abstract record LeaderEvent
     /// <param name="Ticket">Matches the reply to the request.</param>
     public sealed record Reported(long Ticket, AgentReport Report) : LeaderEvent;
 
-    /// <summary>The result of <see cref="LeaderEffect.Confirm"/>.</summary>
-    /// <param name="Leads">True if a quorum confirmed this node's leadership after the round started. The state then includes
-    /// everything committed before the round.</param>
+    /// <summary>The result of the leadership check requested by <see cref="LeaderEffect.Confirm"/>.</summary>
+    /// <param name="Leads">True if a quorum confirmed this node's leadership after the check started. The state then includes
+    /// everything committed before the check.</param>
     public sealed record Confirmed(long Round, bool Leads, ClusterState State, LogIndex Applied) : LeaderEvent;
 
     /// <summary>The result of <see cref="LeaderEffect.Propose"/>.</summary>

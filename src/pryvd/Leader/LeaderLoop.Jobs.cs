@@ -9,7 +9,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Leader;
 
-/// <summary>Runs jobs. Each job advances one step at a time, based only on its stored record (R9).</summary>
+/// <summary>Runs jobs. Each job advances one step at a time, based only on its stored record.</summary>
 public sealed partial class LeaderLoop
 {
     /// <summary>Maps the id of each pending proposal to the id of the job that it changes.</summary>
@@ -61,8 +61,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts the automatic jobs that are due. Switchovers of primaries start first, because the former primary can then move as
-    /// a follower without making clients wait.
+    /// Starts the automatic jobs that are due. Switchovers of primaries start first, so that a former primary can be moved as a
+    /// follower without blocking clients.
     /// </summary>
     private void StartAutomaticJobs()
     {

@@ -96,8 +96,8 @@ public sealed partial class LeaderLoop
     private bool HasGrace(NodeId node) => _state.Running.Graces.ContainsKey(node) && !_graceProposals.ContainsValue(node);
 
     /// <summary>
-    /// Requests a grace period for each stopping node whose report is waiting for a reply. This is repeated because the grace
-    /// period from an earlier stop may just have been revoked.
+    /// Requests a grace period for each node that has announced a planned stop and awaits the reply. The request is repeated,
+    /// because a grace period from an earlier stop may just have been revoked.
     /// </summary>
     private void RequestGraces()
     {
@@ -143,8 +143,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Clears the previous dead timeout once the longest lease has expired. By then every node has had several report intervals
-    /// to learn the new value.
+    /// Clears the previous value of the dead-node timeout once all leases based on it have expired. By then every node has had
+    /// several report intervals to learn the new value.
     /// </summary>
     private void SettleDeadTimeout()
     {
@@ -169,8 +169,9 @@ public sealed partial class LeaderLoop
         || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
 
     /// <summary>
-    /// Returns true if the node has restarted after a planned stop and no longer needs its grace period. The node must have
-    /// applied the log entry for the grace period, claim all its leased instances, and report no lease longer than normal.
+    /// Returns true if the node has restarted after a planned stop and no longer needs its grace period. This has three
+    /// conditions. The node has applied the log entry that granted the grace period. Its report claims all its leased instances.
+    /// None of its leases is still extended.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
         _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view

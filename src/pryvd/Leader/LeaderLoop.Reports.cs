@@ -9,8 +9,8 @@ namespace Pryvd.Leader;
 public sealed partial class LeaderLoop
 {
     /// <summary>
-    /// Reports that wait for the next leadership confirmation round, and reports in the current round. Each map contains at most
-    /// one report per node.
+    /// Node reports that wait for a quorum to confirm leadership: one map for the next confirmation and one for the confirmation
+    /// in progress. Each map contains at most one report per node.
     /// </summary>
     private readonly Dictionary<NodeId, PendingReport> _waiting = [];
     private readonly Dictionary<NodeId, PendingReport> _inRound = [];
@@ -66,8 +66,8 @@ public sealed partial class LeaderLoop
     {
         _pendingStatuses.Put(report.Node, news);
 
-        // Plan again as soon as a status that needs a decision is recorded: a restart request, a port conflict, a change of a
-        // follower, or a change of a scheduled instance.
+        // If a reported status needs a decision, run the planner as soon as the status is recorded. This applies to restart
+        // requests, port conflicts, and status changes of followers and scheduled instances.
         _waits |= news.Any(status =>
             ReportReader.ReasonOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
             || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal))
@@ -78,8 +78,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts a round in which a quorum confirms leadership. Only one round runs at a time, and it covers only the reports that
-    /// arrived before it started.
+    /// Asks a quorum to confirm that this node is still the leader. Only one confirmation runs at a time. It is valid only for
+    /// node reports that arrived before it started.
     /// </summary>
     private void StartRound(bool isNeeded)
     {

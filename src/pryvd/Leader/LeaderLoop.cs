@@ -26,8 +26,8 @@ public sealed partial class LeaderLoop(NodeId self)
     private const int MaxCommandsPerPlan = 20;
 
     /// <summary>
-    /// Maximum time between plans while an instance is waiting, so that the nodes' free resources are checked again. Also applies
-    /// after an instance loses its data or enters a crash loop, because a failover may be needed.
+    /// Maximum time between planner runs while an instance is waiting, so that free resources are rechecked. Also used after an
+    /// instance loses its data or enters a crash loop, because a failover may be needed.
     /// </summary>
     private static readonly TimeSpan BusyPlanInterval = TimeSpan.FromSeconds(2);
 
@@ -151,7 +151,10 @@ public sealed partial class LeaderLoop(NodeId self)
         }
     }
 
-    /// <summary>A stalled leader could not receive reports, so the stall does not count toward any node's timeout (H6).</summary>
+    /// <summary>
+    /// Detects that the leader process was stalled. The stalled time does not count toward any node's timeout, because the leader
+    /// could not receive reports.
+    /// </summary>
     private void DetectStall(TimeSpan now)
     {
         if (Leads && now - _now >= Timing.Suspect)
@@ -208,8 +211,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Whether a state change requires a new plan. Changes to nodes, settings or assignments always do. Changes to instance
-    /// statuses do only while the last plan is waiting for something.
+    /// Whether the planner must run again after a state change. Always true if nodes, settings or assignments changed. If only
+    /// instance statuses changed, true only when the last plan is waiting for something.
     /// </summary>
     private bool AffectsPlan(ClusterState before, ClusterState now) =>
         !ReferenceEquals(before.Nodes, now.Nodes)
@@ -279,8 +282,8 @@ public sealed partial class LeaderLoop(NodeId self)
 
     /// <summary>
     /// Whether all nodes have reported to this leader, or two report intervals have passed. Planning earlier would place all
-    /// instances on the first node to report. Dead nodes are included, because many nodes are marked dead when a whole site boots
-    /// after a shutdown.
+    /// instances on the first node to report. The leader also waits for nodes marked dead, because many are still marked dead
+    /// when a whole site boots after a shutdown.
     /// </summary>
     private bool HaveAllNodesReported() =>
         _now - _leases.LedSince >= 2 * Timing.ReportInterval
@@ -405,8 +408,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Marks the proposed decisions as finished once all their outcomes are in the state. A decision with an unknown outcome may
-    /// still be applied, so its instances get no leases until a later decision has been applied.
+    /// Finishes the pending planner decisions once all their outcomes are in the state. If an outcome is unknown, the decision
+    /// may still be applied. The affected instances then get no leases until a later decision has been applied.
     /// </summary>
     private void SettleDecide()
     {

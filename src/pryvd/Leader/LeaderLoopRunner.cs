@@ -14,7 +14,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Feeds events to the leader loop on a single thread and carries out its effects. Each member session has one runner.
+/// Feeds events to the leader loop on a single thread and executes the actions that the loop returns. There is one runner per
+/// MemberSession.
 /// </summary>
 internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
 {
@@ -124,8 +125,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     private long _lastStepTicks;
 
     /// <summary>
-    /// Notifies the leader loop when leadership is gained or lost. A new leader first completes a read-index round, so that all
-    /// earlier commits are applied. A new term counts as new leadership, even on the same node.
+    /// Notifies the leader loop when leadership is gained or lost. A new leader first performs a Raft read-index check, so that
+    /// all earlier commits are applied. A new term counts as new leadership, even on the same node.
     /// </summary>
     private async Task FollowLeadershipAsync()
     {
@@ -258,8 +259,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         };
 
     /// <summary>
-    /// Adds an event to the inbox, waiting for space if necessary. The wait is bounded, because each pending proposal or round
-    /// produces only one event. The event is dropped if the session has ended.
+    /// Adds an event to the inbox, waiting for space if necessary. The wait is bounded, because each pending proposal or
+    /// leadership check produces only one event. The event is dropped if the runner has stopped.
     /// </summary>
     private async Task EnqueueAsync(LeaderEvent loopEvent)
     {

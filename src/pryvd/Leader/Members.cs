@@ -109,8 +109,8 @@ internal sealed class Members(NodeHost host)
         && (assignment.Wanted || status is { State: not InstanceState.Stopped });
 
     /// <summary>
-    /// Marks the node as decommissioning first, so that the next leader can finish the removal. The certificate is revoked last,
-    /// because a voter must take part in its own removal.
+    /// Marks the node as decommissioning, so that the next leader can finish an interrupted removal. The node's certificate stays
+    /// valid until the last step, because a voter must take part in its own removal.
     /// </summary>
     private static async Task MarkLeavingAsync(MemberSession session, Node node, string cause, Actor actor)
     {

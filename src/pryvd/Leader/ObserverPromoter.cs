@@ -8,8 +8,7 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Promotes observers to Raft members. While fewer members respond than are configured, the leader asks eligible observers, one
-/// at a time, to become members.
+/// Promotes observers to Raft members, one at a time, while the number of responsive members is below the configured count.
 /// </summary>
 internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop leaderLoop)
 {

@@ -5,13 +5,13 @@ using Pryvd.Operations;
 
 namespace Pryvd.Leader;
 
-/// <summary>
-/// Tracks which nodes have been short of resources for long enough, and whether a rebalancing move may start now (S3).
-/// </summary>
-/// <param name="minDuration">How long a node must be short of resources, so that a brief peak moves nothing.</param>
+/// <summary>Tracks how long nodes have been short of resources, and decides whether a rebalancing move may start now.</summary>
+/// <param name="minDuration">How long a node must be short of resources before a move, so that brief peaks are ignored.</param>
 internal sealed class PressureTracker(TimeSpan minDuration)
 {
-    /// <summary>Prefix of the cause of every rebalancing job. A leader of 0.4 recognizes these jobs by it.</summary>
+    /// <summary>
+    /// Prefix of the cause text of every rebalancing job. A leader running release 0.4 identifies these jobs by this prefix.
+    /// </summary>
     public const string Cause = "relief: ";
 
     private const long HourMs = 3_600_000;
@@ -55,7 +55,10 @@ internal sealed class PressureTracker(TimeSpan minDuration)
     public static int CountMovesInLastHour(ClusterState state, string kind) =>
         Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
 
-    /// <summary>Jobs that 0.4 started have no flag, only the prefix.</summary>
+    /// <summary>
+    /// Returns the rebalancing jobs. Jobs started by release 0.4 lack the rebalancing flag and are identified by the prefix of
+    /// their cause text.
+    /// </summary>
     private static IEnumerable<Job> Moves(ClusterState state) =>
         state.Jobs.Values.Where(job => job.Get(Rebalancing) || job.Cause.StartsWith(Cause, StringComparison.Ordinal));
 }

@@ -16,7 +16,7 @@ internal static class ReportReader
     /// <summary>Maximum number of statuses that a node sends in one report. A report with this many may be incomplete.</summary>
     private const int StatusBatchSize = 500;
 
-    /// <summary>Maximum number of work results per report, equal to the maximum number of concurrent jobs.</summary>
+    /// <summary>Maximum number of job step results per report, equal to the maximum number of concurrent jobs.</summary>
     private const int MaxWorkResults = 100;
 
     private const int MaxTextLength = 500;
@@ -103,7 +103,8 @@ internal static class ReportReader
         };
 
     /// <summary>
-    /// Returns the reported statuses that belong to a current assignment of the node and differ from the recorded ones.
+    /// Returns the instance statuses in the report that differ from the recorded ones. Statuses of instances that are not
+    /// currently assigned to the node are ignored.
     /// </summary>
     public static List<StatusRecord> ChangedStatuses(AgentReport report, ComponentTables running)
     {

@@ -17,7 +17,10 @@ internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input
     /// <summary>Minimum time between checks, because a check classifies all instances.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>A node must stay the best destination for a while, so that a node that keeps failing gets nothing.</summary>
+    /// <summary>
+    /// Tracks how long a node has been the best destination for a move. Requiring a minimum time avoids moving instances to a
+    /// flapping node.
+    /// </summary>
     private readonly PressureTracker _destinations = new(TimeSpan.FromSeconds(15));
 
     private long _lastCheck;

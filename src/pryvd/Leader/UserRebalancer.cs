@@ -11,12 +11,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>
-/// Moves users off nodes that are short of resources, one at a time and within the configured hourly limit (S3).
-/// </summary>
-/// <param name="session">The leader's session.</param>
+/// <summary>Moves users off nodes that are short of resources, one at a time and within the configured hourly limit.</summary>
 /// <param name="scores">Returns the health scores that nodes report, or null while this leader has no reports.</param>
-/// <param name="minDuration">How long a node must be short of resources, so that a brief peak moves no user.</param>
+/// <param name="minDuration">How long a node must be short of resources before a move, so that brief peaks are ignored.</param>
 internal sealed class UserRebalancer(MemberSession session, Func<Func<NodeId, int?>?> scores, TimeSpan minDuration)
 {
     private const int MaxCandidates = 100;

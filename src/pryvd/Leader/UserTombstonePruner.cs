@@ -11,7 +11,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Deletes the tombstones of users who left an instance, once no backup can be old enough to contain their data (S9).
+/// Deletes the tombstones that record that a user left an instance. A tombstone is kept as long as a backup of that instance
+/// could still contain the user's data.
 /// </summary>
 internal sealed class UserTombstonePruner(MemberSession session)
 {

@@ -64,7 +64,10 @@ internal sealed partial class Backlogs
         File.Move(_file + ".tmp", _file, overwrite: true);
     }
 
-    /// <summary>The key for the systemd journal, in the form of a folder path that does not exist.</summary>
+    /// <summary>
+    /// The key under which the systemd journal's send position is stored. It looks like a folder path, but the folder does not
+    /// exist.
+    /// </summary>
     private string JournalKey => Path.Combine(_data, "units");
 
     private string KeyOf(string folder) => Path.GetRelativePath(_data, folder);

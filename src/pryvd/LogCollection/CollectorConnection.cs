@@ -6,7 +6,7 @@ using Pryvd.Membership;
 namespace Pryvd.LogCollection;
 
 /// <summary>
-/// Sends logs to one collector. Sources are served round-robin under a shared rate limit, so that a noisy instance does not
+/// Sends logs to one log collector. The log sources take turns under a shared rate limit, so that a noisy instance does not
 /// starve the others.
 /// </summary>
 internal sealed class CollectorConnection(

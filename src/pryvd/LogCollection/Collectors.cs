@@ -4,7 +4,7 @@ using Pryvd.Model;
 
 namespace Pryvd.LogCollection;
 
-/// <summary>Decides which nodes collect the logs of each datacenter (V3).</summary>
+/// <summary>Decides which nodes collect the logs of each datacenter.</summary>
 internal static class Collectors
 {
     /// <summary>

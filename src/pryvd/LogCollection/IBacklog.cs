@@ -14,11 +14,12 @@ internal interface IBacklog
     /// <summary>Returns as many lines as fit into the buffer, or null if there are none.</summary>
     Batch? Next(byte[] buffer);
 
-    /// <summary>Creates a line with a message from pryvd itself, to be inserted among the source's lines.</summary>
+    /// <summary>Creates a log line with a notice from pryvd itself, to be inserted into this log.</summary>
     CollectedLine CreateNotice(string text, long nowMs);
 
+    /// <summary>A batch of log lines to send.</summary>
     /// <param name="Lines">At least one line.</param>
-    /// <param name="Bytes">Size of the lines in the source.</param>
+    /// <param name="Bytes">Size of the lines in the original log.</param>
     /// <param name="After">Position after the last line.</param>
     /// <param name="IsLost">Whether earlier lines were deleted before they could be sent.</param>
     internal sealed record Batch(IReadOnlyList<CollectedLine> Lines, int Bytes, string After, bool IsLost = false);

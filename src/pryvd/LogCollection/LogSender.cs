@@ -67,7 +67,8 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
         }
         catch (Exception failure)
         {
-            // No logging failure may stop the node. If the session has ended, the next session resumes sending.
+            // A failure to send logs must never stop the node. If the task was cancelled, sending resumes when the node's next
+            // cluster session starts.
             if (!cancel.IsCancellationRequested)
             {
                 _avoidUntil[collector.Id] = host.Clock.GetUtcNow() + FailureBackoff;

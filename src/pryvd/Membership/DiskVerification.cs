@@ -13,14 +13,14 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Checks whether this node's disk was restored from an older image, retrying until the other nodes are reachable.
-/// <see cref="StartCheck"/> is not enough: it asks only once, because a node must be able to start and vote without an answer.
+/// Checks whether this node's disk was restored from an older image, retrying until the other nodes are reachable. This
+/// complements <see cref="StartCheck"/>, which queries the peers only once so that a node can start and vote without an answer.
 /// </summary>
 internal sealed class DiskVerification(NodeHost host, ClusterSession session, LeaderCalls leaderCalls)
 {
     /// <summary>
-    /// How long an instance without a standby or replica waits for the disk check before it starts. The disk image may be from
-    /// before the instance moved to another node.
+    /// How long an instance without a standby or replica delays its start while the node checks for a restored disk image. An old
+    /// image may contain an instance that has since moved to another node.
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
@@ -120,8 +120,9 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>
-    /// A standby node that has not answered may store newer data. After a restart of the whole cluster it often comes up a few
-    /// seconds after the quorum. The wait ends when the leader marks that node as unresponsive, or after a timeout.
+    /// Whether to keep waiting for a standby node that has not answered and may store newer data. After a full cluster restart,
+    /// such a node often starts a few seconds after the quorum. The wait ends when the leader marks that node as unresponsive, or
+    /// after a timeout.
     /// </summary>
     private bool ShouldWaitForStandbyNodes()
     {
@@ -160,8 +161,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             await DataReports.RecordOldDiskAsync(leaderCalls, session, command, cancel);
         }
 
-        // Increment the start count only after the check. Otherwise an old disk image could reach the cluster's count by
-        // restarting repeatedly.
+        // Increment the node's start counter only after the disk is verified. Otherwise a node restored from an old image could
+        // restart until its counter matches the one recorded in the cluster.
         if (!_isStartCounted)
         {
             _isStartCounted = true;
@@ -211,7 +212,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         await StartCheck.RequireAloneAsync(session.Context, session.Epoch, proof.Addresses, cancel);
         cancel.ThrowIfCancellationRequested();
 
-        // Rejoining ends the session, so run it in a separate task that the session does not wait for.
+        // Rejoin in a separate task. Rejoining stops the current ClusterSession, which must therefore not wait for that task.
         var error = SessionException.ForOutdatedDisk(host.Folder, State);
         _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, error), CancellationToken.None);
         await session.Ended;

@@ -6,8 +6,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Ensures that a node runs on only one machine (M14). A clone is normally rejected at startup (<see cref="StartCheck"/>). If the
-/// two machines could not reach each other at startup, the machine that the cluster does not know stops once they connect.
+/// Ensures that a node runs on only one machine. A cloned machine is normally rejected at startup (<see cref="StartCheck"/>).
+/// This class handles clones that could not reach the original at startup. Once the two connect, the machine that is unknown to
+/// the cluster stops.
 /// </summary>
 internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
 {
@@ -56,8 +57,8 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
     }
 
     /// <summary>
-    /// Handles a session that was not allowed to start. A node with an outdated disk rejoins the cluster. A rejected clone
-    /// periodically notifies the cluster that it exists. After a temporary error, the start is retried.
+    /// Handles a failed startup check. A node with an outdated disk rejoins the cluster. A rejected clone periodically notifies
+    /// the cluster that it exists. After a temporary error, the start is retried.
     /// </summary>
     public static void HandleStartFailure(SessionException error, NodeHost host, SessionContext context)
     {

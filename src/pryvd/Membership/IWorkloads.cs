@@ -28,7 +28,9 @@ public interface IWorkloads
         CancellationToken over
     );
 
-    /// <summary>Stops all instances because the node leaves its cluster. The session must have ended.</summary>
+    /// <summary>
+    /// Stops all instances because the node is leaving its cluster. Call this only after the ClusterSession has ended.
+    /// </summary>
     Task StopAllRunsAsync();
 
     /// <summary>Opens the cluster's backup repository from this node.</summary>

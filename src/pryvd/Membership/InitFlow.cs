@@ -20,7 +20,8 @@ internal static class InitFlow
     private const string RecoveryFile = "recovery.key";
 
     /// <summary>
-    /// Returns the path of the recovery key. On return the session has started, but the bootstrap command is not yet applied.
+    /// Creates the cluster and returns the path of the recovery key. On return the node is running as a member, but the bootstrap
+    /// command is not yet applied.
     /// </summary>
     public static async Task<string> RunAsync(NodeHost host, string clusterName, string group, IEnumerable<VarWrite> vars)
     {

@@ -21,7 +21,10 @@ internal static class JoinFlow
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Returns when the session has started. The caller must wait for the state to be replicated.</summary>
+    /// <summary>
+    /// Joins the cluster and returns once the node is running as part of it. The caller must still wait for the state to be
+    /// replicated.
+    /// </summary>
     /// <param name="until">Deadline for retries, or null to try each peer once.</param>
     public static async Task RunAsync(
         NodeHost host,

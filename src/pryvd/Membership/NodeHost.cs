@@ -90,8 +90,8 @@ public sealed class NodeHost : IAsyncDisposable
     public string Error { get; private set; } = "";
 
     /// <summary>
-    /// The current cluster session, or null if there is none. A node that stopped with an error retains its session if the state
-    /// is still readable.
+    /// The node's running participation in a cluster, or null if there is none. After a stop with an error, it stays available if
+    /// the state is still readable.
     /// </summary>
     public ClusterSession? Session => _session;
 
@@ -107,12 +107,12 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Raised when <see cref="Phase"/> changes.</summary>
     public event Action? PhaseChanged;
 
-    /// <summary>Raised when a session has started, so that its background tasks can start.</summary>
+    /// <summary>Raised when a ClusterSession has started, so that its background tasks can start.</summary>
     public event Action<ClusterSession>? Started;
 
     public IWorkloads Workloads => _workloads();
 
-    /// <summary>Returns the running session.</summary>
+    /// <summary>Returns the running ClusterSession.</summary>
     /// <exception cref="Grpc.Core.RpcException">The node is not running in a cluster.</exception>
     public ClusterSession RequireSession() =>
         Phase switch
@@ -132,14 +132,15 @@ public sealed class NodeHost : IAsyncDisposable
     public StateStore RequireStore() => _session?.Store ?? RequireSession().Store;
 
     /// <summary>
-    /// Starts the node from its data folder. A node that is in a cluster resumes its session, or rejoins if its log is lost.
+    /// Starts the node from its data folder. A node that belongs to a cluster resumes its membership, or rejoins if its log is
+    /// lost.
     /// </summary>
     public async Task StartAsync()
     {
         using var lockScope = await _lock.AcquireAsync();
         if (_session is not null)
         {
-            // An init or join over the socket has already started a session.
+            // An init or join request on the local socket has already started this node.
             return;
         }
 
@@ -175,7 +176,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts a member or observer session, depending on the data folder. The caller must hold the membership lock.
+    /// Starts running in the cluster as a Raft member or an observer, depending on the data folder. The caller must hold the
+    /// membership lock.
     /// </summary>
     public Task StartSessionAsync() => StartSessionAsync(IdentityFolder.Load());
 
@@ -221,7 +223,9 @@ public sealed class NodeHost : IAsyncDisposable
         Started?.Invoke(session);
     }
 
-    /// <summary>Stops the session without deleting any data. The caller must hold the membership lock.</summary>
+    /// <summary>
+    /// Stops the node's participation in the cluster without deleting any data. The caller must hold the membership lock.
+    /// </summary>
     public async Task StopSessionAsync()
     {
         if (_session is { } session)
@@ -249,7 +253,9 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Marks the node as not being in any cluster. The caller must hold the membership lock.</summary>
     public void ResetToNew() => (_identity, Phase, Error) = (null, NodePhase.New, "");
 
-    /// <summary>Stops the session and puts the node into the stopped phase with the given error.</summary>
+    /// <summary>
+    /// Stops the node's participation in the cluster and puts the node into the stopped phase with the given error.
+    /// </summary>
     public async Task RetireAsync(ClusterSession session, string error)
     {
         using var lockScope = await _lock.AcquireAsync();
@@ -261,7 +267,10 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Awaits a background task of a session. If the task fails before the session ends, the process exits.</summary>
+    /// <summary>
+    /// Awaits a background task of the given ClusterSession. If the task fails while that session is still running, the process
+    /// exits.
+    /// </summary>
     internal async Task SuperviseAsync(ClusterSession session, Task duty)
     {
         try
@@ -295,8 +304,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Handles a recovery or restore of the cluster. The observer's state may contain changes that were discarded, so it is moved
-    /// aside and downloaded again.
+    /// Resets this observer after the cluster was recovered or restored. The local state may contain changes that the cluster
+    /// discarded, so it is moved aside and downloaded again.
     /// </summary>
     internal async Task ResetForNewEpochAsync(ObserverSession session, Epoch epoch)
     {
@@ -326,8 +335,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Ends the session and rejoins the cluster after the disk was found to be restored from an older image. Running instances
-    /// are not stopped.
+    /// Rejoins the cluster after this node's disk was found to be restored from an older image. The current ClusterSession ends,
+    /// but running instances are not stopped.
     /// </summary>
     internal async Task RejoinWithOldDiskAsync(ClusterSession session, SessionException error)
     {
@@ -350,7 +359,8 @@ public sealed class NodeHost : IAsyncDisposable
     private bool HasState => DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath);
 
     /// <summary>
-    /// Discards the preloaded state, which only the first session can use. The caller must hold the membership lock.
+    /// Discards the cluster state that was preloaded at daemon startup, which only the first ClusterSession can use. The caller
+    /// must hold the membership lock.
     /// </summary>
     private async Task DisposePreloadedStateAsync()
     {
@@ -382,16 +392,16 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns true if a failed membership change was partly applied: it stopped the session, installed or deleted the node's
-    /// certificates, or cancelled a rejoin.
+    /// Returns true if a failed membership change was partly applied: it stopped the ClusterSession, installed or deleted the
+    /// node's certificates, or cancelled a rejoin.
     /// </summary>
     private bool IsIncomplete(bool hadSession, bool hadIdentity) =>
         _session is null
         && (hadSession || hadIdentity != IdentityFolder.Exists || (Phase == NodePhase.Joining && !_rejoin.IsRunning));
 
     /// <summary>
-    /// Resumes after a step failed with the session stopped, so that the node does not falsely appear to be running. If resuming
-    /// fails too, the process exits.
+    /// Restarts the ClusterSession that a failed membership change left stopped. Otherwise the node would falsely appear to be
+    /// running. If the restart fails too, the process exits.
     /// </summary>
     private async Task ResumeAfterFailureAsync(Exception failure)
     {
@@ -438,9 +448,9 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the session to end and handles the cause. If a command needs a newer version or the state has diverged, the
-    /// daemon stays up to report the error. A TimeoutException is ignored, because a stopped session may have been waiting for
-    /// disk space. Any other failure makes the process exit.
+    /// Waits for the ClusterSession to end and handles the cause. If a command needs a newer version or the state has diverged,
+    /// the daemon stays up to report the error. A TimeoutException is ignored, because it can result from waiting for disk space
+    /// while stopping. Any other failure makes the process exit.
     /// </summary>
     private async Task WatchAsync(ClusterSession session)
     {

@@ -167,8 +167,9 @@ internal sealed class NodeInfoReporter(
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// Returns the node condition to report, or null until all nodes support conditions. A condition of the same kind is
-    /// refreshed only occasionally, because its numbers change constantly and each update is a cluster write.
+    /// Returns the node's disk problem to report, or null until all nodes support such reports. While the kind of problem stays
+    /// the same, its text is refreshed only occasionally. The numbers in the text change constantly, and each update is a cluster
+    /// write.
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {

@@ -21,8 +21,8 @@ internal static class RejoinFlow
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Time without an answer after which a warning with recovery instructions is logged. The cluster may have no other node that
-    /// can become leader.
+    /// If no peer answers the rejoin request within this time, a warning with recovery instructions is logged. The cluster may
+    /// have no other node that can become leader.
     /// </summary>
     private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1);
 
@@ -58,8 +58,8 @@ internal static class RejoinFlow
         PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
-            // Adopt the cluster's start count, because an observer gets no new member id that would reset the count. With a lower
-            // count, the disk would be considered outdated again.
+            // Copy the start counter that the cluster has recorded for this node. With a lower counter, the disk would be
+            // considered outdated again. An observer needs this because it gets no new member id, which would reset the counter.
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 

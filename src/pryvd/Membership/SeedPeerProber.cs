@@ -8,8 +8,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// While no leader is in contact, asks the peers in the configuration file for their node ids. If all addresses of a cluster
-/// change at once, these host names let the nodes find each other again.
+/// Finds the cluster again after all node addresses have changed at once. While no leader is in contact, it asks the hosts listed
+/// as peers in the configuration file for their node ids.
 /// </summary>
 internal sealed class SeedPeerProber(NodeHost host, ClusterSession session)
 {

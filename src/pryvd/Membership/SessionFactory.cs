@@ -5,12 +5,14 @@ using Pryvd.Sessions.Observer;
 
 namespace Pryvd.Membership;
 
-/// <summary>Opens a member or observer session, depending on the data folder, and connects its events to the host.</summary>
+/// <summary>
+/// Creates a MemberSession or an ObserverSession, depending on the data folder, and connects its events to the NodeHost.
+/// </summary>
 internal static class SessionFactory
 {
     /// <summary>
-    /// Opens a member session if the node has a log, otherwise an observer session. An observer marker next to a log is left over
-    /// from an interrupted promotion and is deleted.
+    /// Opens a MemberSession if the node has a Raft log, otherwise an ObserverSession. If both a log and an observer marker
+    /// exist, a promotion was interrupted, and the marker is deleted.
     /// </summary>
     /// <exception cref="SessionException">The node cannot run with the existing data.</exception>
     public static async Task<ClusterSession> OpenAsync(NodeHost host, SessionContext context, CancellationToken stop)

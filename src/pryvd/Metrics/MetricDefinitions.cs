@@ -330,7 +330,8 @@ internal sealed record MetricDefinition(
         Gauge(name, help, source => source.Session is { } session ? read(session) : null);
 
     /// <summary>
-    /// Defines quantiles of a duration that members measure, in seconds. The metric is absent while there are too few samples.
+    /// Defines a quantile metric for a duration, in seconds. Only Raft members measure it. The metric is omitted while there are
+    /// too few samples.
     /// </summary>
     public static MetricDefinition Durations(string name, string help, Func<MemberSession, Samples?> read) =>
         Gauge(name, help, ["quantile"], source =>

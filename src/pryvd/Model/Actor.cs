@@ -6,8 +6,8 @@ namespace Pryvd.Model;
 public sealed record Actor(string Node, int Uid, int Pid)
 {
     /// <summary>
-    /// Name and address of the HTTP client, or empty for other clients. This value is stored in the cause text of a change, not
-    /// in the actor record.
+    /// Name and address of the HTTP client, or empty for other clients. It is persisted only as part of the text that describes
+    /// why a change was made.
     /// </summary>
     public string Remote { get; init; } = "";
 

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Model;
 
-/// <summary>The repository, schedule and retention of backups (S5): the cluster variables <c>pryvd.backup.*</c>.</summary>
+/// <summary>The repository, schedule and retention of backups, stored in the cluster variables <c>pryvd.backup.*</c>.</summary>
 public sealed partial record BackupSettings
 {
     public const string Prefix = Settings.Prefix + "backup.";
@@ -22,12 +22,12 @@ public sealed partial record BackupSettings
     /// <summary>Prefix of extra environment variables for restic, such as the credentials of a bucket.</summary>
     public const string EnvironmentPrefix = Prefix + "env.";
 
-    /// <summary>The key under which the state records when the schedule last ran.</summary>
+    /// <summary>The key under which the cluster state stores the time of the last scheduled backup.</summary>
     public const string Scheduled = "schedule";
 
     /// <summary>
-    /// Prefix of the result text of a backup that may be inconsistent, because its files changed while they were read. The reason
-    /// follows the prefix.
+    /// Marks a backup as possibly inconsistent, because its files changed while they were read. The backup's result starts with
+    /// this text, followed by the reason.
     /// </summary>
     public const string Torn = "not of one moment, so it may not open";
 

@@ -15,7 +15,7 @@ public sealed record CertificateStatus(string Host, string State, long ExpiresMs
 
     public const string Ok = "ok";
 
-    /// <summary>Requests for the name do not reach the proxies.</summary>
+    /// <summary>Requests for the host name do not reach the cluster's proxies.</summary>
     public const string NotRouted = "not_routed";
 
     /// <summary>The name is a wildcard that is not listed in https.hosts.</summary>
@@ -23,7 +23,7 @@ public sealed record CertificateStatus(string Host, string State, long ExpiresMs
 
     public const string Refused = "refused";
 
-    /// <summary>The request failed for a reason that concerns no particular name.</summary>
+    /// <summary>The certificate request failed for a reason unrelated to any particular host name.</summary>
     public const string Failed = "failed";
 
     /// <summary>Reads the variable's text. Malformed lines are skipped.</summary>

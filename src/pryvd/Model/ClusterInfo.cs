@@ -24,8 +24,9 @@ public sealed record ClusterInfo
     public required ByteString RecoveryPublicKey { get; init; }
 
     /// <summary>
-    /// The longest previous dead timeout in milliseconds if the timeout was recently lowered, otherwise 0. It stays set while old
-    /// leases may be valid and nodes may still report at the old interval. It is replicated because a later leader needs it too.
+    /// The previous dead-node timeout in milliseconds if the timeout was recently lowered, otherwise 0. After several changes,
+    /// this is the longest previous value. It stays set while old leases may be valid and nodes may still report at the old
+    /// interval. It is replicated because later leaders need it too.
     /// </summary>
     public int PreviousDeadTimeoutMs { get; init; }
 

@@ -61,8 +61,8 @@ public sealed record ClusterState
         ImmutableSortedDictionary<InstanceId, long>.Empty;
 
     /// <summary>
-    /// Cluster time of the last backup of each instance and of the cluster state, and of the last run of the schedule
-    /// (<see cref="BackupSettings.Scheduled"/>).
+    /// Cluster time of the last backup of each instance and of the cluster state. The key <see cref="BackupSettings.Scheduled"/>
+    /// holds the time at which the schedule last triggered.
     /// </summary>
     public ImmutableSortedDictionary<string, long> Backups { get; init; } =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
@@ -79,8 +79,8 @@ public sealed record ClusterState
     public EventPosition EventsPrunedTo { get; init; } = EventPosition.Zero;
 
     /// <summary>
-    /// All machines that any discovery source lists or has listed, one per name. An entry that is still listed takes precedence
-    /// over an entry marked as missing.
+    /// All machines known from discovery sources, one per name. If several discovery sources know a machine, a current entry is
+    /// preferred over one marked as missing.
     /// </summary>
     public IEnumerable<(MachineSource Source, Machine Machine)> Machines =>
         Sources

@@ -1,12 +1,13 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Automatically commissions the matching machines of a source, as an operator would with <c>node commission</c>.
+/// A rule that automatically commissions matching machines from a discovery source, as an operator would with <c>node
+/// commission</c>.
 /// </summary>
 /// <param name="Name">Pattern for the machine name, in which <c>*</c> matches any text. Empty matches all names.</param>
 /// <param name="Tag">A tag that the machine must have, as KEY or KEY=VALUE, or empty.</param>
 /// <param name="Group">The group to assign, or empty.</param>
-/// <param name="Tags">Tags to assign in addition to those of the source.</param>
+/// <param name="Tags">Tags to assign in addition to those from the discovery source.</param>
 public sealed record CommissionRule(string Name, string Tag, string Group, TagSet Tags)
 {
     public bool Matches(Machine machine) =>

@@ -4,8 +4,8 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Helpers for detecting that a node's disk was cloned or restored from an older image (M14). Each node reports its start count
-/// and hours of uptime in an internal tag, which is hidden from operators.
+/// Helpers for detecting that a node's disk was cloned or restored from an older image. Each node reports its start count and
+/// hours of uptime in an internal tag, which is hidden from operators.
 /// </summary>
 public static class DiskCopies
 {

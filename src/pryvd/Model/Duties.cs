@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Helpers for node duties: manager, worker, router and logs. Duties are stored as tags, such as <c>duty.logs=yes</c>, so they
-/// can be set on the node or in the cluster, and components can require them. A node without duty tags is a manager and a worker.
+/// Helpers for the node roles manager, worker, router and logs. Roles are stored as tags, such as <c>duty.logs=yes</c>, so they
+/// can be set on the node or in the cluster, and components can require them. A node without such tags is a manager and a worker.
 /// </summary>
 public static class Duties
 {
@@ -27,18 +27,18 @@ public static class Duties
 
     public static bool KeepsLogs(this Node node) => node.EffectiveTags.Has(RetainedLogsKey);
 
-    /// <summary>Returns true if the tags give a node the duty.</summary>
+    /// <summary>Returns true if the tags assign the given role to a node.</summary>
     /// <param name="reported">Tags that the node reports.</param>
     /// <param name="assigned">Tags that the cluster assigned to the node's name. These take precedence.</param>
-    /// <param name="duty">The duty to check.</param>
+    /// <param name="duty">The role to check.</param>
     public static bool Has(TagSet reported, TagSet assigned, Duty duty) =>
         ReadTag(assigned, duty) ?? ReadTag(reported, duty) ?? Defaults.Contains(duty);
 
     public static IEnumerable<Duty> ForNode(Node node) => Enum.GetValues<Duty>().Where(duty => node.Has(duty));
 
     /// <summary>
-    /// Returns the effective value of a duty tag, <c>yes</c> or <c>no</c>, even if the tag is not set. Returns null if the key is
-    /// not a duty.
+    /// Returns the effective value of a role tag such as <c>duty.logs</c>: <c>yes</c> or <c>no</c>, even if the tag is not set.
+    /// Returns null for any other tag key.
     /// </summary>
     public static string? TagOf(Node node, string key) =>
         Array.IndexOf(Keys, key) switch
@@ -47,13 +47,13 @@ public static class Duties
             var duty => node.Has((Duty)duty) ? Yes : No,
         };
 
-    /// <summary>Returns the tags that give a node these duties. Default values are omitted.</summary>
+    /// <summary>Returns the tags that assign these roles to a node. Default values are omitted.</summary>
     public static IEnumerable<KeyValuePair<string, string>> TagsOf(IReadOnlyCollection<Duty> duties) =>
         Enum.GetValues<Duty>()
             .Where(duty => duties.Contains(duty) != Defaults.Contains(duty))
             .Select(duty => KeyValuePair.Create(Keys[(int)duty], duties.Contains(duty) ? Yes : No));
 
-    /// <summary>Returns an error message if a duty tag is invalid, otherwise null.</summary>
+    /// <summary>Returns an error message if a <c>duty.*</c> tag is invalid, otherwise null.</summary>
     public static string? Validate(IEnumerable<KeyValuePair<string, string>> tags)
     {
         foreach (var (key, value) in tags.Where(tag => tag.Key.StartsWith(Prefix, StringComparison.Ordinal)))
@@ -81,7 +81,7 @@ public static class Duties
         };
 }
 
-/// <summary>A function that a node performs in the cluster. A node may have any combination; see <see cref="Duties"/>.</summary>
+/// <summary>A role that a node performs in the cluster. A node may have several roles; see <see cref="Duties"/>.</summary>
 public enum Duty
 {
     /// <summary>The node may hold the Raft log and vote.</summary>
@@ -90,7 +90,7 @@ public enum Duty
     /// <summary>Instances may be placed on the node.</summary>
     Worker,
 
-    /// <summary>The node runs proxies. pryvd itself ignores this duty, but component files can require it.</summary>
+    /// <summary>The node runs proxies. pryvd itself ignores this role, but component files can require it.</summary>
     Router,
 
     /// <summary>The node collects the logs of its datacenter.</summary>

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Before command set 5, a node reported its warnings as tags. This class converts between the two forms for clusters that may have
-/// nodes of 0.4. A tag holds 256 characters, so warnings that do not fit are lost in that form.
+/// Converts node warnings to and from tags, for clusters that may contain nodes of release 0.4. Before command set version 5,
+/// nodes reported warnings as tags. A tag holds at most 256 characters, so warnings that do not fit are dropped.
 /// </summary>
 public static class LegacyWarningTags
 {

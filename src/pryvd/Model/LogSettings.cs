@@ -1,7 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Where the logs of instances and daemons are collected, and how much is kept (V3): the cluster variables <c>pryvd.logs.*</c>.
+/// The destination and retention limits for collected instance and daemon logs, stored in the cluster variables
+/// <c>pryvd.logs.*</c>.
 /// </summary>
 public static class LogSettings
 {

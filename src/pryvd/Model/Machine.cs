@@ -1,10 +1,10 @@
 namespace Pryvd.Model;
 
-/// <summary>A machine that a source lists or has listed.</summary>
+/// <summary>A machine that a discovery source lists or has listed.</summary>
 /// <param name="Name">The node name under which the machine joins.</param>
-/// <param name="Address">For display only. Empty if the source gives none.</param>
-/// <param name="Tags">Tags from the source, which the node gets when it is commissioned.</param>
-/// <param name="MissingMs">When the source stopped listing the machine, in Unix milliseconds, or 0 while it is listed.</param>
+/// <param name="Address">For display only. Empty if unknown.</param>
+/// <param name="Tags">Tags from the discovery source, which are assigned to the node when it is commissioned.</param>
+/// <param name="MissingMs">When the machine disappeared from the list, in Unix milliseconds, or 0 while it is listed.</param>
 public sealed record Machine(string Name, string Address, TagSet Tags, long MissingMs = 0)
 {
     public const int MaxAddress = 300;

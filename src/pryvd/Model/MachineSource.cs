@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Pryvd.Model;
 
 /// <summary>The machines last listed by one discovery source.</summary>
-/// <param name="Name">The key of the source's setting, without the prefix.</param>
-/// <param name="Error">Why the last read failed fully or partly, or empty if it succeeded.</param>
+/// <param name="Name">Name of the discovery source: its setting key without the prefix.</param>
+/// <param name="Error">Why the last poll failed fully or partly, or empty if it succeeded.</param>
 /// <param name="Machines">The machines by name.</param>
 public sealed record MachineSource(string Name, string Error, ImmutableSortedDictionary<string, Machine> Machines)
 {

@@ -76,7 +76,7 @@ public sealed record Node
     public OldDisk? OldDisk { get; init; }
 
     /// <summary>
-    /// Whether messages may advise operators to abandon the node permanently. False if the node only has a full or slow disk,
+    /// Whether error messages may suggest giving up on this node permanently. False if the node only has a full or slow disk,
     /// because its data is still intact.
     /// </summary>
     public bool MayBeAbandoned => Condition is null;
@@ -120,11 +120,11 @@ public sealed record Node
     public TagSet EffectiveTags => ReportedTags.With(Tags);
 }
 
-/// <summary>Records that a node's disk was restored from an older image (M14).</summary>
-/// <param name="Ms">Cluster time at which the instance data in the image was last in use. The time is saved at every standby
-/// refresh, so the image contains everything that an older standby contains.</param>
-/// <param name="SinceMs">Cluster time at which the node returned with the image.</param>
-/// <param name="Since">Log index at which the node returned with the image.</param>
+/// <summary>Records that a node's disk was restored from an older image.</summary>
+/// <param name="Ms">Cluster time at which the instance data in the image was last in use. This time is saved at every standby
+/// sync, so any standby from before it is older than the image.</param>
+/// <param name="SinceMs">Cluster time at which the node came back with the restored disk.</param>
+/// <param name="Since">Log index at which the node came back with the restored disk.</param>
 public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
 {
     /// <summary>Maximum difference between the cluster time on two nodes.</summary>
@@ -146,7 +146,7 @@ public enum NodeRole
     Witness,
 }
 
-/// <summary>The lifecycle state of a node (M6). <see cref="NodeLifecycle"/> defines the valid transitions.</summary>
+/// <summary>The lifecycle state of a node. <see cref="NodeLifecycle"/> defines the valid transitions.</summary>
 public enum NodeState
 {
     Discovered,

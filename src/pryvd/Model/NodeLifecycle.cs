@@ -4,8 +4,8 @@ using static Pryvd.Model.NodeState;
 namespace Pryvd.Model;
 
 /// <summary>
-/// The valid state transitions of a node (M6). Every state except <c>decommissioned</c> can return to <c>commissioning</c>,
-/// because a node that lost its disk rejoins under its old name. A running node is removed via <c>decommissioning</c>.
+/// The valid state transitions of a node. Every state except <c>decommissioned</c> can return to <c>commissioning</c>, because a
+/// node that lost its disk rejoins under its old name. A running node is removed via <c>decommissioning</c>.
 /// </summary>
 public static class NodeLifecycle
 {
@@ -27,7 +27,7 @@ public static class NodeLifecycle
     public static IReadOnlyList<NodeState> NextStates(NodeState from) => Transitions[from];
 }
 
-/// <summary>One state transition of a node, with its actor and cause (M6).</summary>
+/// <summary>One state transition of a node, including who triggered it and why.</summary>
 /// <param name="Number">Sequence number among the node's transitions, starting at 1.</param>
 /// <param name="From">Null for the first transition.</param>
 public sealed record NodeTransition(

@@ -68,8 +68,8 @@ public enum NodeWarningKind
     FrequentCrashes,
 
     /// <summary>
-    /// The node may still store the last writes of an instance that now runs elsewhere. <c>Subject</c> contains the folder below
-    /// <c>homes</c>.
+    /// This node may still store the latest writes of an instance that now runs on another node. <c>Subject</c> contains the data
+    /// folder's path relative to the <c>homes</c> folder.
     /// </summary>
     DataLeftBehind,
 

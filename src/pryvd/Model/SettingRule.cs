@@ -54,22 +54,22 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
     public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
 
-    /// <summary>The same for dead nodes that their discovery list no longer contains.</summary>
+    /// <summary>Minutes after which a dead node is retired if its discovery source no longer lists it. 0 disables this.</summary>
     public static readonly SettingRule RetireMissingAfterMinutes = new("pryvd.retire_missing_after_minutes", 0, 0, 525_600)
     {
         Since = 5,
     };
 
     /// <summary>
-    /// Maximum number of users moved per hour off nodes that are short of resources. 0 disables these moves. The upper bound
-    /// equals the number of jobs retained in the history.
+    /// Hourly limit for moving users off nodes that are short of resources. 0 disables these moves. The setting cannot exceed the
+    /// number of jobs retained in the job history.
     /// </summary>
     public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100) { Since = 2 };
 
     /// <summary>Hourly limit for moving instances off nodes that are short of resources. 0 disables this.</summary>
     public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
 
-    /// <summary>Size and age limits for the logs stored on a log-collecting node (a node with the 'logs' duty).</summary>
+    /// <summary>Size and age limits for the logs stored on a log collector (a node with the 'logs' role).</summary>
     public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000)
     {
         Since = LogSettings.Since,
@@ -138,8 +138,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     private string? DefaultText { get; init; }
 
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
-    /// <param name="clusterVersion">The message is stored with the replicated reply, so it must not mention settings that older
-    /// nodes do not know.</param>
+    /// <param name="clusterVersion">Limits the message to settings that exist in this version, because the message is replicated
+    /// and older nodes must know every setting in it.</param>
     public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
     {
         var isBackupSetting = clusterVersion >= BackupSettings.Since && BackupSettings.IsKey(name.Key);

@@ -77,7 +77,7 @@ public sealed record Settings
     /// <inheritdoc cref="SettingRule.PauseLimitMs"/>
     public required int PauseLimitMs { get; init; }
 
-    /// <summary>The sources from which machines are discovered, sorted by name.</summary>
+    /// <summary>The discovery sources that list machines, sorted by name.</summary>
     public required IReadOnlyList<SourceSetting> Sources { get; init; }
 
     /// <summary>Number of notification receivers.</summary>
@@ -114,9 +114,9 @@ public sealed record Settings
     }
 
     /// <summary>
-    /// Returns the longest heartbeat interval that the election timeout allows, because heartbeats are most of an idle node's
-    /// work. The result is never below the setting's fixed default, which older pryvd versions use for validation; all versions
-    /// must accept the same settings.
+    /// Returns the default heartbeat interval: the longest that the election timeout allows, to reduce the load on idle nodes.
+    /// The result is never below the setting's fixed default. Older pryvd versions validate against that default, and all
+    /// versions must accept the same settings.
     /// </summary>
     private static long DefaultHeartbeatMs(int electionMs) =>
         Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);

@@ -17,7 +17,9 @@ public static class SourceJson
     private static readonly string[] Keys = [.. Kinds, "server", "every", "commission"];
     private static readonly string[] RuleKeys = ["name", "tag", "group", "tags"];
 
-    /// <summary>Returns an error message to print after the variable's key, or null if the value is a valid source.</summary>
+    /// <summary>
+    /// Returns an error message to print after the variable's key, or null if the value defines a valid discovery source.
+    /// </summary>
     public static string? Validate(string json)
     {
         using var document = JsonDocument.Parse(json);

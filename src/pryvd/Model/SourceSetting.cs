@@ -1,7 +1,7 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// A discovery source: where and how often the leader polls for a list of machines (O1). Stored in a <c>pryvd.discovery.NAME</c>
+/// A discovery source: where and how often the leader polls for a list of machines. Stored in a <c>pryvd.discovery.NAME</c>
 /// variable.
 /// </summary>
 public sealed record SourceSetting
@@ -10,7 +10,7 @@ public sealed record SourceSetting
 
     public const int MaxSources = 32;
 
-    /// <summary>The cluster version that introduced machine sources.</summary>
+    /// <summary>The cluster version that introduced discovery sources.</summary>
     public const uint Since = 2;
 
     public required string Name { get; init; }
@@ -29,11 +29,11 @@ public sealed record SourceSetting
     public required IReadOnlyList<CommissionRule> Rules { get; init; }
 
     /// <summary>
-    /// The version of the variable that defines this source. When the version changes, the source is polled immediately.
+    /// The version of the variable that defines this discovery source. A version change triggers an immediate poll.
     /// </summary>
     public required long Version { get; init; }
 
-    /// <summary>Returns true if the key defines a machine source.</summary>
+    /// <summary>Returns true if the variable key defines a discovery source.</summary>
     public static bool IsKey(string key) =>
         key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
 }

@@ -40,8 +40,8 @@ public sealed record Token
     public bool IsUsed => Uses >= Count;
 
     /// <summary>
-    /// Returns the node that repeats its join with a token for several nodes, or null. Such a token does not record the keys of
-    /// its nodes, so a retry is recognized by the key in the node's record.
+    /// If a join with a multi-use token is a retry, returns the node that was already admitted; otherwise null. A multi-use token
+    /// does not record node keys, so the request's key is compared with the key in the node's record.
     /// </summary>
     public Node? FindRetryingNode(NodeTable nodes, string name, ReadOnlySpan<byte> keyHash) =>
         Count > 1 && nodes.FindActive(name) is { } node && node.Certificate.KeyHash.Span.SequenceEqual(keyHash) ? node : null;

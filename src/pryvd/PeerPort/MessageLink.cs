@@ -60,7 +60,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
 
         async ValueTask<ReadOnlySequence<byte>> HandleRecordsAsync(ReadOnlySequence<byte> received)
         {
-            // Revoking the certificate or ending the session also closes the link.
+            // Authenticate the peer. The connection is closed if the certificate is revoked or this node's cluster session ends.
             access.RequireNode(connection.Features);
             RequireSameSession(session);
             while (LinkRecords.TryRead(ref received, PeerProtocol.MaxMessageBytes, out var record))
@@ -103,8 +103,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Answers a peer's startup check. A request with this node's id from a different process indicates a cloned machine, unless
-    /// the request belongs to a later epoch.
+    /// Answers the check that a peer makes at startup. If another process uses this node's id, the peer is a cloned machine. This
+    /// does not apply if the peer is in a later epoch.
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
@@ -201,8 +201,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Rejects a sender that is missing from the configuration if its node is read-only. Other unknown senders may be newly added
-    /// members.
+    /// Rejects messages from a read-only node that is not in the Raft configuration. Other unknown senders are allowed, because
+    /// they may be newly added members.
     /// </summary>
     private static void RequireTrusted(MemberSession session, string node)
     {

@@ -49,7 +49,8 @@ internal static class SessionCheck
 
         if (epoch > session.Epoch)
         {
-            // Retire this node only if the later epoch is announced by a member of this node's Raft configuration.
+            // Stop this node's participation only if the peer that announces the later epoch is in this node's Raft
+            // configuration.
             if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
             {
                 _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));

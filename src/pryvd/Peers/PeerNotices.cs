@@ -29,8 +29,8 @@ public sealed class PeerNotices
     public string? Denial => _last.Values.FirstOrDefault(outage => outage.Notice.Denied)?.Notice.Reason;
 
     /// <summary>
-    /// After this node is removed from the cluster, describes the leftover local data of instances that now run on other nodes.
-    /// Empty if there is none.
+    /// Describes local data left over from instances that now run on other nodes. Set after this node is removed from the
+    /// cluster. Empty if there is no such data.
     /// </summary>
     public string OrphanedHomes { get; set; } = "";
 

@@ -15,7 +15,9 @@ public enum Bucket
     /// <summary>The instance should not run on its current node.</summary>
     Stop,
 
-    /// <summary>The instance's node is dead or removed and holds none of its data, so it is assigned to another node.</summary>
+    /// <summary>
+    /// The instance is reassigned to another node, because its node is dead or removed and stores none of its data.
+    /// </summary>
     ReplaceFromDead,
 
     /// <summary>The replica takes over from a primary that has failed.</summary>
@@ -33,10 +35,10 @@ public enum Bucket
     /// <summary>The instance runs an older spec.</summary>
     Update,
 
-    /// <summary>The instance's data is on a node that is unavailable or draining (R3).</summary>
+    /// <summary>The instance must wait, because its data is on a node that is unavailable or draining.</summary>
     WaitForHome,
 
-    /// <summary>The instance's data is lost, and an operator must decide (invariant 11).</summary>
+    /// <summary>The instance's data is lost, and an operator must decide how to proceed.</summary>
     Lost,
 
     /// <summary>The instance is waiting for another operation to finish, such as the stop or start of an instance.</summary>

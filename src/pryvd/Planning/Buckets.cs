@@ -7,7 +7,8 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Classifies every existing or desired instance into a bucket. Each is classified independently, so the order does not matter.
+/// Classifies every existing or desired instance by the action that it needs (its bucket). Instances are classified
+/// independently, so the order does not matter.
 /// </summary>
 internal static class Buckets
 {
@@ -61,7 +62,7 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Puts an instance that a job has locked into the Wait bucket. If the instance needs another action, the job detects that
+    /// Classifies an instance as waiting because a job has locked it. If the instance needs another action, the job detects this
     /// and ends.
     /// </summary>
     private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) =>

@@ -13,10 +13,10 @@ internal sealed record ClassifiedInstance(
     bool ByTime = false
 )
 {
-    /// <summary>The cluster time of the instance's next scheduled run, or null if there is none.</summary>
+    /// <summary>The cluster time at which the instance is next scheduled to start, or null if no start is scheduled.</summary>
     public long? DueMs { get; init; }
 
-    /// <summary>Whether failover from this primary is delayed until the other replicas have reported.</summary>
+    /// <summary>Whether failover from this primary is delayed until the other replicas have reported their status.</summary>
     public bool IsAwaiting { get; init; }
 
     /// <summary>Whether the instance still occupies its node after the plan is carried out.</summary>

@@ -100,7 +100,7 @@ internal static class DataGates
         const string reason = "its data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
-            // If only the new version uses a standby, the whole standby is created after the instance stops.
+            // If only the new version uses a standby, the standby is created from scratch after the instance stops.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";

@@ -28,7 +28,7 @@ public enum DecisionAction
     OutOfSync,
 
     /// <summary>
-    /// Records that the primary has failed, and that no replica takes over until the other replicas have reported.
+    /// Records that the primary has failed. Failover is delayed until the other replicas have reported their status.
     /// </summary>
     Await,
 
@@ -49,7 +49,7 @@ public enum DecisionAction
 
 /// <summary>
 /// One planned change to one instance, ready to be applied. The decision includes the versions of the records on which it is
-/// based (O4, O5).
+/// based.
 /// </summary>
 public sealed record Decision
 {

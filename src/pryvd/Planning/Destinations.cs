@@ -64,7 +64,10 @@ public static class Destinations
             ? ""
             : $". {assignment.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of 'stays_in'; --may-leave overrides that";
 
-    /// <summary>For a failover, the node with the standby counts as ready while it is cordoned or being drained.</summary>
+    /// <summary>
+    /// Returns the planner input for a failover, in which the standby node is treated as ready even if it is cordoned or
+    /// draining.
+    /// </summary>
     private static PlanInput OpenForFailover(PlanInput input, Assignment assignment, NodeId? requested)
     {
         var state = input.State;

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Finds existing data on nodes, so that an instance that is placed again returns to its data (invariant 11). A node's report
-/// takes precedence. For a node that has not reported, the cluster's record is used.
+/// Finds existing instance data on nodes, so that an instance is placed on the node that stores its data. Uses each node's own
+/// report, or the cluster state if the node has not reported.
 /// </summary>
 internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 {
@@ -81,8 +81,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     }
 
     /// <summary>
-    /// Places an instance whose data folder is gone but whose standby or replica may still exist. The standby node is avoided,
-    /// because failover needs a different node. A former primary must return to its own node to retain its role.
+    /// Places an instance that has lost its data folder but may still have a standby or replica. The standby node is avoided,
+    /// because failover needs a different node. A former primary must return to its previous node to remain the primary.
     /// </summary>
     private Placement? WithoutHome(OrphanedHome orphaned, ComponentSpec spec)
     {

@@ -6,7 +6,7 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Chooses the instance to move off a node that is low on resources, and its destination (S3). The thresholds are those of
+/// Chooses an instance to move off a node that is low on resources, and a destination node. Uses the same thresholds as
 /// <see cref="UserRebalancePlanner"/>.
 /// </summary>
 internal static class InstanceRebalancer

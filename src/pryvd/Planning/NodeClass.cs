@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// A group of nodes that are equivalent for placement, because they have the same values for all tags that components use. The
-/// nodes are sorted by free capacity.
+/// A group of nodes that are equivalent for placement: they have equal values for every tag used in placement rules. The nodes
+/// are sorted by free capacity.
 /// </summary>
 internal sealed class NodeClass
 {

@@ -55,8 +55,8 @@ internal sealed class NodeSearch
     public string RequirementsKey { get; }
 
     /// <summary>
-    /// Returns the best node for the instance, or null if none fits (R4). Nodes are ranked by fewest instances of the component
-    /// on the node, then fewest in each failure domain, then most free capacity.
+    /// Returns the best node for the instance, or null if none fits. Nodes are ranked by fewest instances of the component on the
+    /// node, then fewest in each failure domain, then most free capacity.
     /// </summary>
     /// <param name="parallel">Maximum number of instances that may be starting on the node, or null for no limit.</param>
     public Candidate? Best(InstanceId instance, int? parallel)
@@ -110,8 +110,8 @@ internal sealed class NodeSearch
     }
 
     /// <summary>
-    /// A fast path that avoids scanning all failure domains. Among the node classes with the most free capacity, returns the best
-    /// node with an optimal spread, or null if there is none.
+    /// Fast path that avoids scanning all failure domains. Considers only the node groups with the most free capacity. Returns
+    /// the best node that spreads the instances optimally, or null if there is none.
     /// </summary>
     private Candidate? FastPathBest(InstanceId instance, int? parallel)
     {

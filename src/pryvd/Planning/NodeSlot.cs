@@ -16,7 +16,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
 
     public Node Node { get; } = node;
 
-    /// <summary>The node's tags. Configured tags override reported ones (O7).</summary>
+    /// <summary>The node's tags. Configured tags override tags that the node reports.</summary>
     public TagSet Tags { get; } = tags;
 
     /// <summary>The reason why the node cannot accept new instances, or null if it can.</summary>

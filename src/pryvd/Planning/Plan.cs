@@ -23,7 +23,7 @@ public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanW
     /// </summary>
     public bool IsWatching { get; init; }
 
-    /// <summary>The cluster time of the next scheduled run, or null if there is none.</summary>
+    /// <summary>The cluster time of the next scheduled instance start, or null if there is none.</summary>
     public long? DueMs { get; init; }
 
     public bool IsEmpty => Decisions.Count == 0 && Steps.Count == 0;

@@ -101,7 +101,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Records whether a follower may take over. Any other decision about the follower or its primary takes precedence.
+    /// Records whether a follower is in sync and may replace its primary. Any other decision about the follower or its primary
+    /// takes precedence.
     /// </summary>
     public void Sync(ClassifiedInstance item, DecisionAction action, string reason, Assignment primary)
     {
@@ -151,7 +152,7 @@ internal sealed class PlanBuilder
         }
     }
 
-    /// <summary>Requests another plan soon, although nothing is waiting.</summary>
+    /// <summary>Asks the planner to run again soon, even if no instance is waiting.</summary>
     public void Watch() => _isWatching = true;
 
     public IEnumerable<ClassifiedInstance> InstancesOf(Component component) => _byComponent[component.Name];

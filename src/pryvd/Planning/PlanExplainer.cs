@@ -109,7 +109,7 @@ public static class PlanExplainer
 /// <param name="Reasons">The most important reason comes first.</param>
 public sealed record NodeVerdict(Node Node, bool Taken, bool Possible, int Score, IReadOnlyList<string> Reasons);
 
-/// <summary>Explains where an instance is placed, or why it is not (R4, O5).</summary>
+/// <summary>Explains where an instance is placed, or why it cannot be placed.</summary>
 /// <param name="Nodes">Eligible nodes first, sorted from best to worst.</param>
 /// <param name="Next">The plan's next actions for the instance, or what it waits for.</param>
 /// <param name="NeedsOperator">Whether the wait will not end soon without an operator.</param>

@@ -63,7 +63,8 @@ public sealed record PlanInput
         var copy = assignment.Standby is { } standbyNode ? ReportedBy(standbyNode) : null;
         if (copy is not null && copy.Term != assignment.History.StandbyTerm)
         {
-            // Ignore a standby from an earlier term, because other nodes have stored newer standbys since then.
+            // Ignore a standby from an earlier term. It is outdated, because other nodes have since stored newer standbys of the
+            // instance.
             copy = new StandbyCopy(0, 0, copy.Error) { Term = assignment.History.StandbyTerm };
         }
 
@@ -92,8 +93,8 @@ public sealed record PlanInput
             : PositionOf(copy);
 
     /// <summary>
-    /// Returns the replica's position of at least half a minute ago, or null if it is unknown or the position has been reset
-    /// since.
+    /// Returns the replication position that the replica had at least 30 seconds ago. Returns null if that position is unknown or
+    /// has since been reset.
     /// </summary>
     public long? OldPositionOf(Assignment copy) =>
         View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance) is { } reported

@@ -65,7 +65,7 @@ public static class PlanValidator
         };
 
     /// <summary>
-    /// Checks that an update does not make more instances unavailable than its policy allows (R5). Updated instances that are not
+    /// Checks that an update does not make more instances unavailable than its policy allows. Updated instances that are not
     /// healthy yet count as unavailable.
     /// </summary>
     private static string? ValidateUpdate(PlanInput input, Component component, IReadOnlyList<InstanceId> updated)
@@ -192,8 +192,8 @@ public static class PlanValidator
     }
 
     /// <summary>
-    /// Validates a standby decision (S8, invariant 11). A standby must not be on the instance's own node, and must not be dropped
-    /// while it may be the last copy of the data.
+    /// Validates a standby decision. A standby must not be on the instance's own node, and must not be dropped while it may be
+    /// the last copy of the data.
     /// </summary>
     private static string? ValidateStandby(PlanInput input, Decision decision, Assignment assignment)
     {
@@ -224,8 +224,8 @@ public static class PlanValidator
     }
 
     /// <summary>
-    /// Validates a promotion (H3, H4). A replica must not be promoted while the primary may still be running, or while another
-    /// replica may be further ahead.
+    /// Validates a promotion. A replica must not be promoted while the primary may still be running, or while another replica may
+    /// have newer data.
     /// </summary>
     private static string? ValidatePromote(PlanInput input, Decision decision, Component component, Assignment assignment)
     {
@@ -271,8 +271,8 @@ public static class PlanValidator
     }
 
     /// <summary>
-    /// Returns the reason why the instance cannot be reassigned, or null. Its node may still be running the instance (invariant
-    /// 7) or may store its data (R3).
+    /// Returns the reason why the instance cannot be reassigned, or null if it can. Reassignment is blocked if the current node
+    /// may still run the instance or store its data.
     /// </summary>
     private static string? ValidateReassignment(PlanInput input, Component component, Assignment assignment)
     {

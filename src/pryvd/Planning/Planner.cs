@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Compares the desired state with the actual one and makes the decisions that are due now (R3, R4, H2). The same input gives the
-/// same plan. Once a plan has been carried out, the next one is empty.
+/// Compares the desired state with the actual state and decides which changes to make now. The same input always produces the
+/// same plan. After a plan has been applied, the next plan is empty.
 /// </summary>
 public static class Planner
 {

@@ -9,8 +9,8 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Finds instances whose primary has failed, and chooses the most up-to-date replica to take over (H3). The replica takes over
-/// once the primary is certain to have stopped (invariant 7).
+/// Finds instances whose primary has failed, and chooses the most up-to-date replica to take over. The replica takes over only
+/// when the primary is certain to have stopped.
 /// </summary>
 internal static class PrimaryFailover
 {
@@ -47,7 +47,7 @@ internal static class PrimaryFailover
             .ToList();
         if (healthy.Count == 0)
         {
-            // A primary that is merely stopped is started again.
+            // A primary that has stopped but not failed is restarted instead of being replaced.
             return primary.Bucket == Bucket.Start
                 ? []
                 : [primary with { Reason = $"{primary.Reason}; no other copy is healthy, so none takes over" }];
@@ -131,8 +131,8 @@ internal static class PrimaryFailover
     }
 
     /// <summary>
-    /// Promotes the successor. If the successor's node has missed recent reports, waits until that node is known to be alive or
-    /// dead.
+    /// Promotes the chosen replica. If its node has missed recent status reports, first waits until the node is known to be alive
+    /// or dead.
     /// </summary>
     private static IEnumerable<ClassifiedInstance> TakeOver(
         PlanInput input,
@@ -165,7 +165,7 @@ internal static class PrimaryFailover
             ];
 
     /// <summary>
-    /// Describes the successor's replication position, including any data loss if the primary was further ahead.
+    /// Describes the new primary's replication position. Mentions the data loss if the old primary was further ahead.
     /// </summary>
     private static string DescribePosition(PlanInput input, Assignment primary, long position)
     {

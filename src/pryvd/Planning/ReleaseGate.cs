@@ -3,14 +3,17 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Delays the update of a component for a release that it must neither interrupt nor overtake.</summary>
+/// <summary>Delays a component's update while a 'release' hook is still running or must run first.</summary>
 internal static class ReleaseGate
 {
-    /// <summary>Returns why no running instance of the component may get its new version now, or null.</summary>
+    /// <summary>Returns the reason why the component's running instances cannot be updated yet, or null if they can.</summary>
     public static string? FindWait(PlanInput input, Component component) =>
         FindRunningHook(input, component) ?? FindPendingRelease(input, component);
 
-    /// <summary>The hook of an earlier version may be migrating data. It ends at its timeout at the latest.</summary>
+    /// <summary>
+    /// Checks for a running 'release' hook of an earlier version, which may be migrating data. The wait is limited by the hook's
+    /// timeout.
+    /// </summary>
     private static string? FindRunningHook(PlanInput input, Component component)
     {
         var releasing = RunningInstances(input, component)
@@ -26,8 +29,9 @@ internal static class ReleaseGate
     }
 
     /// <summary>
-    /// Components with a release go first, in the order of their names, and the rest of the batch follows. A component that
-    /// serves nothing does not wait, because the release may need it: it may be a database that this update repairs.
+    /// Orders the updates within a batch. Components with a 'release' hook are updated first, sorted by name, and the others
+    /// wait. A component that is not serving does not wait, because the hook may depend on it, such as a database that this
+    /// update repairs.
     /// </summary>
     private static string? FindPendingRelease(PlanInput input, Component component)
     {
@@ -48,7 +52,10 @@ internal static class ReleaseGate
             : $"{first.Name} was applied with it, and the release of {first.Name} must succeed first";
     }
 
-    /// <summary>A release has succeeded once an instance is healthy with the new version.</summary>
+    /// <summary>
+    /// Whether the component's 'release' hook has yet to succeed. The hook counts as successful once an instance is healthy with
+    /// the new version.
+    /// </summary>
     private static bool IsReleasing(PlanInput input, Component component) =>
         component is { Update.IsTrial: true, Stopped: false, Deleting: false }
         && ReleaseSteps.HasRelease(component.Spec)

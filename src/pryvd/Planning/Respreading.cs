@@ -6,12 +6,13 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Finds a stateless instance to move when a component has at least two more instances on one node than on another, as after a
-/// node has returned. Each such move makes the spread more even, so the moves come to an end.
+/// Chooses a stateless instance to move so that a component is spread evenly, for example after a node comes back. A move is
+/// needed if one node has at least two more of the component's instances than another. Each move reduces the imbalance, so the
+/// process terminates.
 /// </summary>
 internal static class Respreading
 {
-    /// <summary>How long an instance is left alone after a move of it has failed or was cancelled.</summary>
+    /// <summary>Delay before an instance is moved again after a failed or cancelled move.</summary>
     private const long RetryAfterMs = 3_600_000;
 
     private static readonly JobField<bool> Spreading = JobField.Flag("spreading");
@@ -60,7 +61,10 @@ internal static class Respreading
         return new InstanceMove(crowded.Instance, from, to, reason);
     }
 
-    /// <summary>Whether the component keeps no data and all its instances serve, so that one can be spared for a moment.</summary>
+    /// <summary>
+    /// Whether the component is stateless and all its instances are serving. Only then may one instance be stopped briefly for a
+    /// move.
+    /// </summary>
     private static bool IsSettled(PlanInput input, Component component) =>
         component is { Stopped: false, Deleting: false, Update: { Stage: UpdateStage.None, IsPaused: false } }
         && component.Spec is { MayRunElsewhere: true, IsReplicated: false, Schedule: null }
@@ -76,7 +80,7 @@ internal static class Respreading
                 && input.State.Nodes.Find(assignment.Node) is { State: NodeState.Ready }
             );
 
-    /// <summary>Instances stay together if an operator has moved one of them there, and while a job works on one.</summary>
+    /// <summary>Whether the instance must stay on its node, because an operator moved it there or a job is using it.</summary>
     private static bool MustStay(PlanInput input, Assignment assignment) =>
         input
             .State.Jobs.Values.Where(job => job.Subjects.Contains(JobRules.SubjectOf(assignment.Instance)))

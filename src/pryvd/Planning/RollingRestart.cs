@@ -5,9 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Restarts instances on request, or after a change to configuration that they read only at startup (R5, R6). A component's
-/// instances restart one at a time, each after the previous instances are healthy. A bad configuration value therefore stops at
-/// most one instance.
+/// Restarts instances on request, or after a change to configuration that they read only at startup. A component's instances
+/// restart one at a time, each after the previous instances are healthy. A bad configuration value therefore stops at most one
+/// instance.
 /// </summary>
 internal static class RollingRestart
 {
@@ -71,8 +71,8 @@ internal static class RollingRestart
     private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
 
     /// <summary>
-    /// Returns the reason why the next restart must wait and whether the wait ends after a fixed time, or null if the restart can
-    /// proceed.
+    /// Returns the reason why the next restart must wait, or null if it can proceed. The result also indicates whether the wait
+    /// ends after a fixed time.
     /// </summary>
     private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {

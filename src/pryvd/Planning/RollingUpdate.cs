@@ -6,8 +6,8 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Applies a component's current spec to its instances in batches, according to the update policy. Each batch starts when the
-/// previous batch is healthy, and the first failure halts or rolls back the update (H5, R5). Instances that are stopped, or whose
-/// process and checks are unchanged, get the spec immediately.
+/// previous batch is healthy. The first failure halts or rolls back the update. An instance gets the spec immediately if it is
+/// stopped, or if its process and health checks are unchanged.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -56,8 +56,8 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// Delays a follower's update while a reduced replica count requires a switchover. A restarting follower could not take over,
-    /// and the new version would appear to have failed.
+    /// Whether a follower's update must wait for a switchover caused by a reduced replica count. A restarting follower could not
+    /// take over, and the new version would appear to have failed.
     /// </summary>
     private static bool IsAboutToTakeOver(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -122,7 +122,8 @@ internal static class RollingUpdate
 
         if (component.Update.Stage != UpdateStage.None)
         {
-            // The next step may depend on a status although no instance waits, as when the only instance is being verified.
+            // Plan again soon even if no instance is waiting. The next step may depend on a status change, for example while the
+            // only instance is being verified.
             builder.Watch();
         }
 
@@ -132,8 +133,8 @@ internal static class RollingUpdate
             running.ForEach(item => builder.Wait(item with { ByTime = gate.ByTime }, $"{item.Reason}; {gate.Reason}"));
         }
 
-        // Record a wait for each updated instance that is still being checked, because the leader replans soon only while a wait
-        // is recorded.
+        // Record a wait for each updated instance that is still being checked. The leader plans again soon only if a wait is
+        // recorded.
         trials
             .Where(trial =>
                 trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
@@ -195,8 +196,8 @@ internal static class RollingUpdate
                 or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
 
     /// <summary>
-    /// An instance whose process is unchanged gets the new spec immediately, since nothing has to stop. Changed checks are rolled
-    /// out gradually, because a wrong one would stop all instances.
+    /// Applies the new spec immediately if the instance needs no restart. Changed health checks are still rolled out gradually,
+    /// because a wrong check would stop all instances.
     /// </summary>
     private static bool TryUpdateInPlace(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -210,7 +211,7 @@ internal static class RollingUpdate
             return false;
         }
 
-        // The new spec may need spare ports, or no longer need them.
+        // Reassign the ports, because the new spec may add or remove spare ports.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
             var reason = $"{item.Reason}, which runs the same process: it is not restarted";

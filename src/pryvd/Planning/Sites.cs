@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// A group of equivalent nodes that match a component's tag constraints, with the group's failure domains in the order of the
-/// spread setting.
+/// A group of equivalent nodes that match a component's tag constraints. Also lists the group's failure domains, in the order of
+/// the 'spread' setting.
 /// </summary>
 internal sealed record Site(NodeClass Nodes, string[] Domains);
 

@@ -23,8 +23,10 @@ internal sealed class SpreadCounts(IReadOnlyList<string> spread)
 
     public int On(NodeSlot slot) => _nodes.GetValueOrDefault(slot.Node.Id);
 
-    /// <summary>Returns, for each failure domain, the lowest instance count among its values.</summary>
-    /// <param name="values">The distinct values of each domain.</param>
+    /// <summary>
+    /// Returns the lowest instance count for each level of failure domain, such as the count in the least used datacenter.
+    /// </summary>
+    /// <param name="values">The distinct domains at each level.</param>
     public int[] MinPerDomain(IReadOnlyList<string>[] values) =>
         [
             .. _domains.Select(

@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Chooses the standby node of each instance (S8), preferring a node in another failure domain that could run the instance. A
-/// standby stays on its node until the node is drained, is removed, or has been dead for the failover delay. Nothing changes
-/// while the home node is unavailable, because the standby may be the last copy.
+/// Chooses the standby node of each instance. Prefers a node that is in another failure domain and could run the instance. A
+/// standby moves only if its node is drained, is removed, or has been dead for the failover delay. Nothing changes while the
+/// instance's own node is unavailable, because the standby may be the last copy of the data.
 /// </summary>
 internal static class StandbyPlanner
 {
@@ -76,7 +76,8 @@ internal static class StandbyPlanner
             return;
         }
 
-        // A new standby node that has not reported to this leader yet may already store the newer standby.
+        // Do not assume that the new standby node is empty if it has not reported to this leader yet. It may already store a
+        // newer standby.
         var hasNoCopy = successor is null || successor.Node.IsUnresponsive || input.View.Find(successor.Node.Id) is not null;
         if (hasNoCopy && previous is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Decides which replica may replace a failed primary, and which replicas to wait for, so that no acknowledged write is lost
-/// (H3). Failover waits for an unavailable in-sync follower (<see cref="Assignment.InSync"/>), because that follower may have the
+/// Decides which replica may replace a failed primary, and which replicas to wait for, so that no acknowledged write is lost.
+/// Failover waits for an unavailable in-sync follower (<see cref="Assignment.InSync"/>), because that follower may have the
 /// newest data.
 /// </summary>
 public static class Succession
@@ -30,8 +30,8 @@ public static class Succession
         ];
 
     /// <summary>
-    /// Returns the repairable fault of a node that may store writes missing from the other replicas. Those writes must not be
-    /// discarded, because they become available again after the repair.
+    /// Returns a repairable fault on the replica's node, if any. Such a node may store writes that the other replicas lack. These
+    /// writes must not be discarded, because they become available again after the repair.
     /// </summary>
     public static NodeCondition? FindNodeCondition(ClusterState state, Assignment primary) =>
         UnavailableInSync(state, primary)

@@ -4,7 +4,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Whether an instance has passed, is still trying, or has failed with the component's current version.</summary>
+/// <summary>
+/// The outcome of updating one instance to the component's current version: passed, still in progress, or failed.
+/// </summary>
 internal enum TrialResult
 {
     Passed,
@@ -110,8 +112,8 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining };
 
     /// <summary>
-    /// Whether the node has read the assignment, and the recorded status matches its latest report. A node that is down for
-    /// maintenance is not waited for.
+    /// Whether the instance's recorded status is current: the node has read the assignment, and the status matches the node's
+    /// latest report. The update does not wait for a node that is down for maintenance.
     /// </summary>
     private static bool HasReported(PlanBuilder builder, Assignment assignment) =>
         builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining }

@@ -2,9 +2,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>The number of further instances that may get the new version now, or the reason why none may (H5, R5, R10).</summary>
+/// <summary>How many more instances may be updated now, or the reason why the update must wait.</summary>
 /// <param name="Reason">The reason if <paramref name="Free"/> is 0, otherwise empty.</param>
-/// <param name="ByTime">Whether the wait only needs time to pass.</param>
+/// <param name="ByTime">Whether the update is only waiting for a timer.</param>
 internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
 {
     /// <summary>Decides how many more instances may be updated now.</summary>

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Plans moves of users away from nodes that are low on CPU, memory or disk space (S3).</summary>
+/// <summary>Plans moves of users away from nodes that are low on CPU, memory or disk space.</summary>
 internal static class UserRebalancePlanner
 {
     /// <summary>Nodes with this score or less are rebalanced.</summary>

@@ -65,8 +65,8 @@ internal sealed class NameTable
 
             if (HostPattern.IsPerUser(route.Host))
             {
-                // Prefer the component of the running instances. They still serve their old host names, even if the component now
-                // declares different names.
+                // Prefer the component spec that the running instances use. These instances still serve their old host names,
+                // even if the latest spec declares different names.
                 if (
                     (
                         route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault()

@@ -80,7 +80,7 @@ public abstract class ClusterSession : IAsyncDisposable
     /// <summary>Whether this node is the leader and knows the commit index.</summary>
     public abstract bool Leads { get; }
 
-    /// <summary>Completes when the current leader is no longer the leader.</summary>
+    /// <summary>Completes when the leader changes.</summary>
     public abstract Task LeaderMoved { get; }
 
     /// <summary>

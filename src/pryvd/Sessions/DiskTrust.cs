@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Tracks whether other nodes have confirmed that this node's disk was not restored from an older image. The disk alone cannot
-/// prove this, so every session begins unverified. Until verification, the disk's age records are not updated and instances with
-/// data do not start.
+/// Tracks whether other nodes have verified this node's disk, meaning that it was not restored from an older image. The node
+/// cannot detect this alone, so the disk always starts as unverified. Until it is verified, its age records are not updated and
+/// instances with data do not start.
 /// </summary>
 public sealed class DiskTrust
 {
@@ -21,8 +21,8 @@ public sealed class DiskTrust
     public bool IsVerified => _known.IsVerified;
 
     /// <summary>
-    /// Whether the grace period has ended. After it, instances whose data exists only on this node may start without disk
-    /// verification.
+    /// Whether the grace period for disk verification has ended. Afterwards, an instance may start on an unverified disk if its
+    /// data exists only on this node.
     /// </summary>
     public bool IsGraceOver => _known.IsGraceOver;
 
@@ -45,7 +45,7 @@ public sealed class DiskTrust
     /// </summary>
     public void Release(InstanceId instance) => Change(known => known with { Released = known.Released.Add(instance) });
 
-    /// <summary>The instances of this node that must not start yet.</summary>
+    /// <summary>Returns this node's instances that cannot start until the disk is verified.</summary>
     public ImmutableHashSet<InstanceId> Waiting(ClusterState state, NodeId self)
     {
         var known = _known;

@@ -30,7 +30,7 @@ public sealed class FaultTracker(ILogger logger, TimeProvider clock)
         ];
 
     /// <summary>
-    /// Whether the exception affects only one task. After any other exception, none of the daemon's state can be trusted.
+    /// Whether the exception affects only the task that threw it. If not, the daemon's entire state may be corrupt.
     /// </summary>
     public static bool IsRecoverable(Exception failure) =>
         failure is not (InvariantException or StoreException or DiskException or LogDamageException or OutOfMemoryException);

@@ -54,7 +54,7 @@ public sealed class MemberSession : ClusterSession
             NewSeed()
         );
 
-        // No member is promoted until the leader has distributed the cluster keys.
+        // Do not promote any member to voter until the leader has distributed the cluster keys.
         Runner.SetPolicy(new AutopilotPolicy { Prepared = [] });
         Runner.Changed += OnChanged;
         Transport.Introduce(PeersIfUnknown());
@@ -197,8 +197,8 @@ public sealed class MemberSession : ClusterSession
             _age.RecordCommit(commit, Store.Applied, now);
         }
 
-        // A heartbeat's commit index never exceeds what this member acknowledged. A higher index means that the local log has
-        // lost entries.
+        // Detect lost log entries. A heartbeat's commit index never exceeds the index that this member acknowledged, so it must
+        // be in the local log.
         if (message is Message.Heartbeat heartbeat && heartbeat.Commit > Runner.Status.Last.Index)
         {
             Context.Trust.Doubt();
@@ -273,9 +273,9 @@ public sealed class MemberSession : ClusterSession
         };
 
     /// <summary>
-    /// Checks the log against the state. The log may be behind the state, or conflict with the state's last entry, only if a
-    /// snapshot install was interrupted; this method completes the install. The state must never be older than the start of the
-    /// log.
+    /// Checks that the log and the state match, and completes an interrupted snapshot install. Only an interrupted install can
+    /// leave the log behind the state or in conflict with the state's last entry. The state must never be older than the start of
+    /// the log.
     /// </summary>
     private static void Reconcile(DurableLog log, StateStore store, SessionContext context)
     {

@@ -12,7 +12,7 @@ namespace Pryvd.Sessions;
 
 /// <summary>
 /// Asks the peers whether this node may start from its disk. There are four checks. A log from before a cluster recovery or
-/// restore is obsolete, and could form a second cluster. A clone of a running node must not start (M14). A node whose disk lost
+/// restore is obsolete, and could form a second cluster. A clone of a running node must not start. A node whose disk lost
 /// acknowledged log entries must not vote. At the first start with this release, all peers must run a compatible version.
 /// </summary>
 internal static class StartCheck

@@ -9,7 +9,9 @@ internal sealed class BlockSet
     public const int BlocksPerChunk = 64;
     public const int ChunkBytes = BlocksPerChunk * BlockBytes;
 
-    /// <summary>The largest file that is copied. Each chunk takes memory, even if it is a hole.</summary>
+    /// <summary>
+    /// Maximum size of a file that can be copied. The size is limited because every chunk uses memory, even in a sparse file.
+    /// </summary>
     private const long MaxFileBytes = 32L << 40;
 
     private readonly Dictionary<long, ulong> _masks = [];

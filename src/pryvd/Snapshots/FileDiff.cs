@@ -6,11 +6,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Snapshots;
 
-/// <summary>Hashes the blocks of one file, and reports those that differ from the file's copy.</summary>
+/// <summary>Hashes the blocks of one file and reports the blocks that differ from the destination file.</summary>
 /// <param name="known">The file's entry in the previous manifest, or null.</param>
-/// <param name="copied">The hashes of the copy, which already has the length of the file.</param>
+/// <param name="copied">The block hashes of the destination file, which already has the correct length.</param>
 /// <param name="suspects">The blocks that may differ from <paramref name="known"/>, or null for all blocks.</param>
-/// <param name="emit">Receives the changes, from several threads.</param>
+/// <param name="emit">Receives the changes. Called from several threads.</param>
 internal sealed class FileDiff(
     string path,
     SafeFileHandle file,
@@ -29,7 +29,8 @@ internal sealed class FileDiff(
     /// <summary>POSIX_FADV_RANDOM, which turns off read-ahead.</summary>
     private const int RandomAccessAdvice = 1;
 
-    /// <returns>The hashes of the file, which the copy also has once the changes are applied.</returns>
+    /// <summary>Compares the file and emits the changes.</summary>
+    /// <returns>The file's block hashes. The destination file has the same hashes once the changes are applied.</returns>
     public ulong[]?[] Run(int threads, CancellationToken cancel)
     {
         if (known is not null && suspects is not null)
@@ -51,8 +52,8 @@ internal sealed class FileDiff(
     }
 
     /// <summary>
-    /// Waits for a write that is in progress. The kernel sets the change time at the start of a write, so a long write could
-    /// otherwise go on after the file was read, without a new change time. Seeking for data takes the file's lock.
+    /// Waits for a write in progress to finish, by seeking, which acquires the file's lock. The kernel sets ctime when a write
+    /// starts. A long write could otherwise continue after the file was read, without updating ctime.
     /// </summary>
     public static void AwaitWriters(SafeFileHandle file) => DiskCalls.Seek(file, 0, SeekData);
 
@@ -115,7 +116,9 @@ internal sealed class FileDiff(
         return data < 0 ? Marshal.GetLastPInvokeError() == NoMoreData : data >= start + BlockSet.ChunkBytes;
     }
 
-    /// <summary>Reads consecutive blocks of a chunk, and emits one change for each run of differing data or zeros.</summary>
+    /// <summary>
+    /// Reads consecutive blocks of a chunk and emits one change for each contiguous range that differs, as either data or zeros.
+    /// </summary>
     private void CompareBlocks(long chunkStart, int first, int end, ulong[] hashes, ulong[]? there)
     {
         var start = chunkStart + (first * BlockSet.BlockBytes);
@@ -161,7 +164,10 @@ internal sealed class FileDiff(
         }
     }
 
-    /// <summary>A file that was truncated meanwhile reads as zeros, and the next pass reads it again.</summary>
+    /// <summary>
+    /// Reads part of the file. If the file was truncated in the meantime, the missing bytes are zeros and the next pass reads the
+    /// file again.
+    /// </summary>
     private void Read(Span<byte> buffer, long offset)
     {
         var length = 0;

@@ -19,7 +19,9 @@ internal readonly record struct FileMetadata(uint Permissions, uint User, uint G
     private const int NoSuchAttribute = 61;
     private const int NotSupported = 95;
 
-    /// <summary>The kernel of the receiving node may assign this label itself, and then refuses to remove it.</summary>
+    /// <summary>
+    /// Name of the SELinux label attribute. The receiving node's kernel may set this label itself and then refuse to remove it.
+    /// </summary>
     private const string SecurityLabel = "security.selinux";
 
     [ThreadStatic]
@@ -54,7 +56,7 @@ internal readonly record struct FileMetadata(uint Permissions, uint User, uint G
         writer.Write(Extended);
     }
 
-    /// <summary>Gives these attributes to an entry of a folder that no other process changes.</summary>
+    /// <summary>Sets these attributes on a directory entry. No other process may modify the directory.</summary>
     /// <exception cref="IOException">An attribute could not be set.</exception>
     public void Apply(DiskFolder folder, string name, bool isLink)
     {
@@ -89,7 +91,9 @@ internal readonly record struct FileMetadata(uint Permissions, uint User, uint G
         }
     }
 
-    /// <summary>The calls for extended attributes take no open folder, so the entry is addressed through /proc.</summary>
+    /// <summary>
+    /// Returns a /proc path for the entry, because the extended attribute system calls do not accept a directory handle.
+    /// </summary>
     private static byte[] PathOf(DiskFolder folder, string name) =>
         DiskFolder.NameOf(
             string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{folder.Handle.DangerousGetHandle()}/{name}")
@@ -107,7 +111,7 @@ internal readonly record struct FileMetadata(uint Permissions, uint User, uint G
         return [.. names.Where(IsPortable).Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Excludes the attributes that only one kind of file system has.</summary>
+    /// <summary>Whether an extended attribute is portable, rather than specific to one type of file system.</summary>
     private static bool IsPortable(string name) =>
         name.Split('.')[0] switch
         {

@@ -3,12 +3,13 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Decides which change times of a folder in use can be trusted. A write to a memory-mapped page alters the change time only if
-/// the page was flushed since its last write, so only times from before a flush of the file system count.
+/// Determines which file change times (ctime) can be trusted while a folder is in use. Only times from before a file system flush
+/// are trusted. The reason is that a write to a memory-mapped page updates ctime only if the page was flushed since its previous
+/// write.
 /// </summary>
 internal sealed class FlushTimes
 {
-    /// <summary>The kernel's clock for file timestamps lags by less than this.</summary>
+    /// <summary>Upper bound on how far the kernel's file timestamp clock lags behind the real time.</summary>
     private const long MarginNanos = 100_000_000;
 
     private readonly Lock _lock = new();
@@ -28,7 +29,7 @@ internal sealed class FlushTimes
                 return time;
             }
 
-            // File systems in memory never update the change time for mapped writes.
+            // In-memory file systems never update ctime for memory-mapped writes, so their change times cannot be trusted.
             time = FileSystem.KindOf(folder.Handle) == FileSystemKind.Memory ? 0 : NowNanos() - MarginNanos;
             if (Libc.FlushAll(folder.Handle) != 0)
             {

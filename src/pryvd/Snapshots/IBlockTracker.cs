@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Snapshots;
 
-/// <summary>Tells which blocks of a changed file have to be read.</summary>
+/// <summary>Determines which blocks of a changed file must be read.</summary>
 internal interface IBlockTracker
 {
     /// <param name="path">The file's path below the top folder.</param>

@@ -7,13 +7,13 @@ namespace Pryvd.Snapshots;
 /// <summary>How much of a manifest is written.</summary>
 internal enum ManifestDetail
 {
-    /// <summary>Names, contents and links, which every file system stores exactly.</summary>
+    /// <summary>Includes file names, contents and links, which every file system preserves exactly.</summary>
     Content,
 
     /// <summary>Also the metadata. Nodes exchange this form.</summary>
     Portable,
 
-    /// <summary>Also the inodes and change times, which have meaning only on this node.</summary>
+    /// <summary>Also includes inode numbers and change times, which are valid only on this node.</summary>
     Local,
 }
 
@@ -46,8 +46,8 @@ internal static class Manifests
     }
 
     /// <summary>
-    /// Returns null if the file is missing, damaged or from before a reboot. After a power failure, a file's content may differ
-    /// from what its change time suggests.
+    /// Loads a manifest. Returns null if the file is missing, is damaged or was written before the last reboot. Change times
+    /// cannot be trusted after a reboot, because a power failure may have lost file contents.
     /// </summary>
     public static StoredManifest? Load(string file, string bootId)
     {

@@ -2,7 +2,9 @@ using System.Runtime.ExceptionServices;
 
 namespace Pryvd.Snapshots;
 
-/// <summary>A parallel loop that throws the first failure itself, without an <see cref="AggregateException"/>.</summary>
+/// <summary>
+/// A parallel loop that rethrows the first exception directly instead of wrapping it in an <see cref="AggregateException"/>.
+/// </summary>
 internal static class ParallelLoop
 {
     public static void Run(int count, int threads, Action<int> body)

@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Records the files that have been read since the manifest was saved. After an interruption, the next attempt does not read
-/// them again, so a copy that takes longer than the connection lasts still finishes.
+/// Records which files have been read since the manifest was saved. After an interruption, the next attempt skips these files. A
+/// long transfer therefore finishes even if the connection keeps breaking.
 /// </summary>
 internal sealed class ReadJournal(string file, string bootId) : IDisposable
 {
@@ -49,7 +49,7 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
         }
         catch (IOException)
         {
-            // A snapshot does not need the journal, and must work on a full disk.
+            // Ignore the error. The journal is optional, and snapshots must work on a full disk.
             _hasFailed = true;
         }
     }
@@ -84,7 +84,7 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
             children[group.Key] = Merge(inner with { Name = group.Key }, below, depth + 1);
         }
 
-        // Without a change time, the folder is listed again.
+        // Clear the change time, so that the next scan lists the folder again.
         return folder with { Changed = 0, Children = [.. children.Values.OrderBy(child => child.Name, StringComparer.Ordinal)] };
     }
 

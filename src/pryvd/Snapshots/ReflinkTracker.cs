@@ -6,22 +6,25 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Finds the changed blocks of large files by keeping a clone of each. The clone shares the blocks that the manifest describes,
-/// so the file system gives every block that is written afterwards a new address.
+/// Finds the changed blocks of large files by comparing each file with a reflink clone from the previous scan. The file system
+/// writes a modified block to a new disk address, so the changed blocks are those no longer shared with the clone.
 /// </summary>
-/// <param name="folder">The folder of the clones, on the file system of the files.</param>
+/// <param name="folder">The folder that stores the clones. It must be on the same file system as the files.</param>
 internal sealed class ReflinkTracker(string folder) : IBlockTracker
 {
     /// <summary>Smaller files are simply read.</summary>
     public const long MinFileBytes = 4 << 20;
 
-    /// <summary>Clones end at a multiple of this size, which is the largest block size of any file system.</summary>
+    /// <summary>A clone's length is a multiple of this size, which is the largest block size of any file system.</summary>
     private const long Alignment = 64 << 10;
 
-    /// <summary>The ranges that the paused pass has read without cloning them. Null stands for the whole file.</summary>
+    /// <summary>The file ranges that were read but not cloned while the instance was paused. Null means the whole file.</summary>
     private readonly List<(string Clone, List<ByteRange>? Ranges)> _outdated = [];
 
-    /// <summary>While the instance is paused, clones are only compared. Call <see cref="ForgetOutdated"/> afterwards.</summary>
+    /// <summary>
+    /// Whether the instance is paused. During a pause, clones are compared but not updated. Call <see cref="ForgetOutdated"/>
+    /// afterwards.
+    /// </summary>
     public bool IsPaused { get; set; }
 
     public BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known)
@@ -31,7 +34,7 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
             return null;
         }
 
-        // A file gets its clone when it changes for the first time, so files that are written once have none.
+        // A file is cloned only when it is first modified, so write-once files need no clone.
         var name = CloneOf(path);
         var isTracked = known is { Length: >= MinFileBytes } && known.Name == Path.GetFileName(path);
         using var clone = isTracked ? OpenClone(name, stat) : null;
@@ -48,7 +51,9 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
         return ranges is null ? null : new BlockSet(ranges);
     }
 
-    /// <summary>Removes the blocks from the clones that the manifest of the paused pass no longer describes.</summary>
+    /// <summary>
+    /// Removes outdated blocks from the clones. These blocks were read but not cloned while the instance was paused.
+    /// </summary>
     public void ForgetOutdated()
     {
         foreach (var (name, ranges) in _outdated)
@@ -92,7 +97,10 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     private static bool TryPunch(SafeFileHandle clone, ByteRange range) =>
         Libc.Allocate((int)clone.DangerousGetHandle(), Libc.PunchHole, range.Start, range.End - range.Start) == 0;
 
-    /// <summary>Clones the ranges before they are read, so that any later write moves its block away from the clone.</summary>
+    /// <summary>
+    /// Clones the given file ranges. This must happen before they are read, so that any later write is detected as an unshared
+    /// block.
+    /// </summary>
     private static bool TryUpdate(SafeFileHandle file, SafeFileHandle clone, long length, List<ByteRange> ranges)
     {
         var end = length - (length % Alignment);

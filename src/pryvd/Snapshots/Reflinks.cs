@@ -7,7 +7,7 @@ namespace Pryvd.Snapshots;
 /// <summary>A part of a file, from <paramref name="Start"/> up to but excluding <paramref name="End"/>.</summary>
 internal readonly record struct ByteRange(long Start, long End);
 
-/// <summary>Lets files share their blocks on the disk, and finds the blocks that two files no longer share.</summary>
+/// <summary>Creates reflinks (disk blocks shared between files), and finds the blocks that two files no longer share.</summary>
 internal static class Reflinks
 {
     // Requests from linux/fs.h.
@@ -40,8 +40,8 @@ internal static class Reflinks
         return !one.IsInvalid && !other.IsInvalid && DiskCalls.Clone(other, CloneRequest, one) == 0;
     }
 
-    /// <summary>Makes a range of one file share the blocks of the same range of another.</summary>
-    /// <param name="range">A range that is not empty, aligned to the blocks of the file system.</param>
+    /// <summary>Reflinks a byte range from one file to the same offset in another file.</summary>
+    /// <param name="range">A non-empty range, aligned to the file system's block size.</param>
     public static bool TryClone(SafeFileHandle from, SafeFileHandle to, ByteRange range)
     {
         ReadOnlySpan<long> argument = [from.DangerousGetHandle(), range.Start, range.End - range.Start, range.Start];
@@ -49,13 +49,13 @@ internal static class Reflinks
     }
 
     /// <summary>
-    /// Returns the ranges of a file that are not stored in the same blocks as those of a reference file. A shared block is never
-    /// overwritten, so all other ranges have equal content. This is reliable on XFS and Btrfs, within one file system.
+    /// Returns the byte ranges in which a file does not share disk blocks with a reference file. All other ranges have equal
+    /// content, because a shared block is never overwritten. Reliable on XFS and Btrfs if both files are on the same file system.
     /// </summary>
     /// <exception cref="IOException">The extents cannot be read.</exception>
     public static List<ByteRange> FindUnshared(SafeFileHandle file, SafeFileHandle reference, long length)
     {
-        // A write to a shared block gets its new address only when it is flushed.
+        // Flush the file first, because a modified shared block moves to a new disk address only when it is flushed.
         Map(file, new byte[HeaderWords * sizeof(long)], new ByteRange(0, 1), FlushFirst);
         var regions = new List<ByteRange>[(length + RegionBytes - 1) / RegionBytes];
         ParallelLoop.Run(regions.Length, Environment.ProcessorCount, number =>

@@ -3,32 +3,32 @@ using System.Diagnostics;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// The messages that a sender writes besides the changes (<see cref="ChangeKind"/>). The sender starts with a keep-alive, and the
-/// receiver with the digest of its manifest.
+/// Control messages that the sender writes in addition to file changes (<see cref="ChangeKind"/>). The sender's first message is
+/// a keep-alive. The receiver's first message is the digest of its manifest.
 /// </summary>
 internal enum Signal : byte
 {
     KeepAlive = 100,
 
-    /// <summary>The sender does not know the receiver's manifest. The receiver answers with the manifest.</summary>
+    /// <summary>Asks the receiver to send its manifest, because the sender does not have it.</summary>
     SendManifest = 101,
 
-    /// <summary>The snapshot is complete. The digest of its content and the two times follow.</summary>
+    /// <summary>The snapshot is complete. Followed by the content digest, the snapshot time and the pause duration.</summary>
     End = 102,
 
-    /// <summary>No snapshot was taken, but the changes so far are complete. The reason follows.</summary>
+    /// <summary>The snapshot failed, but the changes already sent are valid. Followed by the reason.</summary>
     Failed = 103,
 }
 
-/// <summary>When a snapshot was taken.</summary>
-/// <param name="AfterMs">The snapshot contains all writes until this long after the sender started.</param>
+/// <summary>The timing of a snapshot.</summary>
+/// <param name="AfterMs">The snapshot time, in milliseconds after the sender started. All earlier writes are included.</param>
 /// <param name="PausedMs">How long the instance was paused.</param>
 internal readonly record struct SnapshotTiming(long AfterMs, int PausedMs);
 
 /// <summary>No snapshot could be taken or copied. The message is for operators.</summary>
 internal sealed class SnapshotException(string message) : IOException(message);
 
-/// <summary>Writes messages to the other node, and keep-alives in between, so that long scans are not taken for a hang.</summary>
+/// <summary>Writes messages to the other node. Also sends keep-alives, so that a long scan is not mistaken for a hang.</summary>
 internal sealed class MessageWriter(Stream output) : IDisposable
 {
     private const int BufferBytes = 256 << 10;
@@ -95,7 +95,7 @@ internal sealed class MessageWriter(Stream output) : IDisposable
 
     private void KeepAlive()
     {
-        // The lock is busy while the other node reads slowly, and then no keep-alive is needed.
+        // Skip the keep-alive if the lock is held. The other node is still reading a message, so it needs no keep-alive.
         if (!_lock.TryEnter())
         {
             return;
@@ -107,7 +107,7 @@ internal sealed class MessageWriter(Stream output) : IDisposable
         }
         catch (Exception failure) when (failure is IOException or ObjectDisposedException)
         {
-            // The next message fails in the same way, and that failure is reported.
+            // Do not report this error. The next message write fails in the same way and reports it.
             Dispose();
         }
         finally

@@ -1,19 +1,20 @@
 namespace Pryvd.Snapshots;
 
 /// <summary>Receives a snapshot from a <see cref="SnapshotSender"/> and verifies the result.</summary>
-/// <param name="present">The copy that the sender's changes are based on.</param>
-/// <param name="openTarget">Returns the copy to change, which must have the content of <paramref name="present"/> and may be the
-/// same. It is called before the first change, and not at all if there is none.</param>
+/// <param name="present">The existing local folder on which the sender's changes are based.</param>
+/// <param name="openTarget">Returns the folder to modify: either <paramref name="present"/> or a folder with equal content.
+/// Called before the first change, and never if nothing has changed.</param>
 internal sealed class SnapshotReceiver(TreeReplica present, Func<TreeReplica> openTarget)
 {
     private const int BufferBytes = 256 << 10;
 
     private TreeReplica? _target;
 
-    /// <param name="input">From the sender.</param>
-    /// <param name="output">To the sender.</param>
-    /// <returns>When the snapshot was taken. The copy is not flushed yet.</returns>
-    /// <exception cref="IOException">The copy is not a complete snapshot.</exception>
+    /// <summary>Receives the snapshot without flushing it to disk.</summary>
+    /// <param name="input">Data from the sender.</param>
+    /// <param name="output">Data to the sender.</param>
+    /// <returns>When the snapshot was taken.</returns>
+    /// <exception cref="IOException">The received snapshot is incomplete.</exception>
     /// <exception cref="InvalidDataException">The sender's messages are malformed.</exception>
     public SnapshotTiming Run(Stream input, Stream output)
     {

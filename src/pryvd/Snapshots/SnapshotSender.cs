@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Takes a snapshot of a folder in use, and sends what the receiver's copy lacks. The method depends on the file system; see
-/// DESIGN.md. Nothing is sent while the writers are paused.
+/// Takes a snapshot of a folder that is in use and sends the differences to the receiver. The snapshot method depends on the file
+/// system; see DESIGN.md. Nothing is sent while the writing processes are paused.
 /// </summary>
 internal sealed class SnapshotSender(string folder, SourceState state, string bootId) : IDisposable
 {
@@ -16,12 +16,15 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private const int BytesPerChange = 300;
 
     /// <summary>
-    /// A Btrfs snapshot without a pause can contain a new change time without all of the data of that write. Files that changed
-    /// this recently are compared again in the next snapshot.
+    /// Files modified within this time before a Btrfs snapshot are compared again in the next snapshot. Without a pause, a
+    /// snapshot can contain a write's new change time but only part of its data.
     /// </summary>
     private const long SubvolumeMarginNanos = 60_000_000_000;
 
-    /// <summary>Live passes are repeated until one is this short, so that little is left for the pause.</summary>
+    /// <summary>
+    /// Copy passes are repeated while the instance runs, until one takes no longer than this. Few changes then remain to be
+    /// copied during the pause.
+    /// </summary>
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
 
     private readonly long _startedAt = Stopwatch.GetTimestamp();
@@ -30,23 +33,25 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     /// <summary>The manifest of the folder at the last pass.</summary>
     private TreeEntry _known = Manifests.Empty;
 
-    /// <summary>The manifest of the receiver's copy, once it has applied all changes so far.</summary>
+    /// <summary>The manifest that the receiver's folder will have after applying all changes sent so far.</summary>
     private TreeEntry _copy = Manifests.Empty;
 
     /// <summary>
-    /// Runs an action while the folder's writers are paused, and returns the length of the pause in milliseconds. Throws
-    /// <see cref="SnapshotException"/> if they did not stay paused until the action had finished. If null, a single pass is made,
-    /// which is a snapshot only if there are no writers.
+    /// Pauses the processes that write to the folder, runs an action, and returns the pause duration in milliseconds. Throws
+    /// <see cref="SnapshotException"/> if the pause ended before the action finished. If null, a single pass is made, which is
+    /// consistent only if nothing writes to the folder.
     /// </summary>
     public Func<Action<CancellationToken>, int>? Pause { get; init; }
 
     /// <inheritdoc cref="MessageWriter.BytesPerSecond"/>
     public long BytesPerSecond { get; init; }
 
-    /// <summary>Whether the folder has no writers and is copied for the last time. Flushing it would only take time.</summary>
+    /// <summary>
+    /// Whether this is the final copy pass, with nothing writing to the folder. If so, the folder is not flushed.
+    /// </summary>
     public bool IsFinal { get; init; }
 
-    /// <summary>The changes of the paused pass are kept in memory, up to this size.</summary>
+    /// <summary>Maximum size of the changes that are buffered in memory while the instance is paused.</summary>
     public long MaxBufferedBytes { get; init; } = Math.Min(1L << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4);
 
     private long ElapsedMs => (long)Stopwatch.GetElapsedTime(_startedAt).TotalMilliseconds;
@@ -77,7 +82,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         }
         catch (SnapshotException failure)
         {
-            // Both nodes keep the work of the live passes, so the next attempt does not repeat it.
+            // Save the progress so far, so that the next attempt does not copy the same data again.
             state.Save(_known, bootId);
             writer.Send(message =>
             {
@@ -145,7 +150,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         var before = FileStat.FromHandle(root.Handle);
         var timing = TakeSubvolume(root, writer, cancel) ?? TakePaused(root, writer, cancel);
 
-        // A folder that was renamed meanwhile may be half deleted.
+        // Check that the folder was not renamed during the snapshot. A renamed folder may be partly deleted.
         using var after = DiskFolder.Open(folder);
         return before.IsSameFile(FileStat.FromHandle(after.Handle))
             ? timing
@@ -187,10 +192,10 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     }
 
     /// <summary>
-    /// Without a pause, a Btrfs snapshot is what a power failure would leave. The pause adds the writes that programs have not
-    /// flushed. If the pause fails or ends early, the snapshot is used anyway.
+    /// Takes a Btrfs snapshot, pausing the instance so that its unflushed writes are included. If the pause fails or ends early,
+    /// the snapshot is still used; it is then equivalent to the state after a power failure.
     /// </summary>
-    /// <returns>Whether there is a snapshot, and the length of the pause if it lasted long enough.</returns>
+    /// <returns>Whether a snapshot was taken, and the pause duration if the pause succeeded.</returns>
     private (bool IsTaken, int? PausedMs) SnapshotSubvolume()
     {
         bool? isTaken = null;
@@ -229,7 +234,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
                     return new SnapshotTiming(startMs, PausedMs: 0);
                 }
 
-                // Another pass is worthwhile only while the passes get clearly shorter.
+                // Repeat the copy pass only while each pass is clearly faster than the previous one.
                 var tookMs = ElapsedMs - startMs;
                 if (number == MaxLivePasses || tookMs < TargetPassTime.TotalMilliseconds || tookMs > previousMs * 0.75)
                 {
@@ -278,7 +283,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         }
     }
 
-    /// <returns>Null if the file system does not tell reliably which blocks are shared, or if space is short.</returns>
+    /// <summary>Creates a reflink-based change tracker.</summary>
+    /// <returns>Null if the file system cannot reliably report shared blocks, or if disk space is low.</returns>
     private ReflinkTracker? CreateTracker()
     {
         var parent = Path.GetDirectoryName(folder)!;

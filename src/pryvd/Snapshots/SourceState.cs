@@ -3,14 +3,16 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// What a node remembers about the last snapshot of a folder. All of it is a cache: without it, the next snapshot reads more.
+/// Cached state from the last snapshot of a folder. If the cache is missing, the next snapshot just reads more data.
 /// </summary>
 /// <param name="ManifestFile">The manifest of the last snapshot. Its folder must exist.</param>
-/// <param name="References">A folder on the file system of the data, for the last Btrfs snapshot or the clones of large files.
-/// These hold on to the blocks that have been overwritten since.</param>
+/// <param name="References">The folder for the reference data: the last Btrfs snapshot, or clones of large files. It is on the
+/// same file system as the data, and keeps overwritten blocks allocated.</param>
 internal sealed record SourceState(string ManifestFile, string References)
 {
-    /// <summary>References are given up when less than this part of the disk is free.</summary>
+    /// <summary>
+    /// The reference data (Btrfs snapshot or file clones) is deleted when less than this fraction of the disk is free.
+    /// </summary>
     private const double MinFreeFraction = 0.1;
 
     /// <summary>The file of the <see cref="ReadJournal"/>.</summary>
@@ -22,10 +24,15 @@ internal sealed record SourceState(string ManifestFile, string References)
 
     public string CurrentSnapshot => $"{References}/current";
 
-    /// <summary>Names the manifest that the references belong to. The file is missing while they are being changed.</summary>
+    /// <summary>
+    /// Path of the file that stores the id of the manifest matching the reference data. The file is absent while that data is
+    /// being modified.
+    /// </summary>
     private string OwnerFile => $"{References}/manifest-id";
 
-    /// <summary>When the references were last updated, or a time long ago if they are not valid.</summary>
+    /// <summary>
+    /// When the reference data (Btrfs snapshot or file clones) was last updated. Far in the past if that data is invalid.
+    /// </summary>
     public DateTime ReferencesUpdatedAt => File.GetLastWriteTimeUtc(OwnerFile);
 
     public static bool HasSpaceForReferences(string folder)
@@ -37,7 +44,10 @@ internal sealed record SourceState(string ManifestFile, string References)
     /// <summary>Returns null if another process is using this state.</summary>
     public LockFile? TryLock() => LockFile.TryAcquire($"{ManifestFile}.lock", out _);
 
-    /// <summary>Marks the references as being changed. They are deleted unless they belong to the given manifest.</summary>
+    /// <summary>
+    /// Marks the reference data (Btrfs snapshot or file clones) as being modified. Deletes that data if it does not match the
+    /// given manifest.
+    /// </summary>
     public void OpenReferences(string? manifestId)
     {
         if (File.Exists(OwnerFile) && File.ReadAllText(OwnerFile) == manifestId)
@@ -49,7 +59,7 @@ internal sealed record SourceState(string ManifestFile, string References)
         DeleteReferences();
     }
 
-    /// <summary>Saves the manifest, and records that the references belong to it.</summary>
+    /// <summary>Saves the manifest and records that the reference data (Btrfs snapshot or file clones) matches it.</summary>
     public void Save(TreeEntry manifest, string bootId)
     {
         File.Delete(JournalFile);

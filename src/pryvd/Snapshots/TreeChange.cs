@@ -1,21 +1,21 @@
 namespace Pryvd.Snapshots;
 
-/// <summary>The numbers are part of the protocol between nodes.</summary>
+/// <summary>The type of a file change. The numeric values are part of the protocol between nodes.</summary>
 internal enum ChangeKind : byte
 {
     /// <summary>Deletes the entry with everything below it.</summary>
     Remove = 1,
 
     /// <summary>
-    /// Replaces the entry with an empty one. The offset holds the file type, the length the number of a device, and the text
-    /// the target of a symbolic link.
+    /// Replaces the directory entry with a new, empty one. Offset holds the file type, Length the device number, and Text the
+    /// target of a symbolic link.
     /// </summary>
     Create = 2,
 
-    /// <summary>Replaces the entry with a hard link to the path in the text.</summary>
+    /// <summary>Replaces the directory entry with a hard link. The change's text field holds the link target.</summary>
     Link = 3,
 
-    /// <summary>Renames a file of the same folder, whose name is in the text, to this path.</summary>
+    /// <summary>Renames a file to this path, within the same folder. The change's text field holds the old name.</summary>
     Rename = 4,
 
     Resize = 5,
@@ -27,8 +27,8 @@ internal enum ChangeKind : byte
     SetMetadata = 8,
 }
 
-/// <summary>One step that brings a copy of a folder closer to its original.</summary>
-/// <param name="Path">Relative to the top folder, with one character per byte. Empty for the top folder itself.</param>
+/// <summary>One file operation that updates a destination folder to match the source folder.</summary>
+/// <param name="Path">Relative to the root folder, with one character per byte. Empty for the root folder itself.</param>
 internal readonly record struct TreeChange(ChangeKind Kind, string Path, long Offset = 0, long Length = 0, string Text = "")
 {
     /// <summary>The content for <see cref="ChangeKind.Write"/>. The buffer is reused after the change has been handled.</summary>
@@ -36,9 +36,9 @@ internal readonly record struct TreeChange(ChangeKind Kind, string Path, long Of
 
     public FileMetadata Metadata { get; init; }
 
-    /// <summary>Reads the rest of a change whose kind has been read.</summary>
-    /// <param name="previousPath">The path of the previous change, which is not repeated.</param>
-    /// <param name="buffer">Receives the data. It has the size of a chunk.</param>
+    /// <summary>Reads a change's fields after its kind has been read.</summary>
+    /// <param name="previousPath">The path of the previous change. A repeated path is omitted from the stream.</param>
+    /// <param name="buffer">Receives the data. Its size is one chunk.</param>
     public static TreeChange Read(BinaryReader reader, ChangeKind kind, string previousPath, byte[] buffer)
     {
         var path = reader.ReadBoolean() ? previousPath : reader.ReadString();

@@ -1,22 +1,24 @@
 namespace Pryvd.Snapshots;
 
 /// <summary>The result of one pass over a folder.</summary>
-/// <param name="Manifest">Describes what was read, and therefore the copy once the changes are applied.</param>
-/// <param name="IsQuiet">Whether nothing had changed since the previous manifest. The manifest then describes the folder at the
-/// start of the pass, although its writers were not paused.</param>
+/// <param name="Manifest">Describes the files as they were read. The destination matches it once the changes are applied.</param>
+/// <param name="IsQuiet">Whether nothing changed since the previous manifest. If so, the manifest is a consistent snapshot as of
+/// the start of the pass, even without a pause.</param>
 internal sealed record PassResult(TreeEntry Manifest, bool IsQuiet);
 
 /// <summary>
-/// One pass over a folder, which emits the changes that turn a copy into what the pass has read. The folder may change meanwhile;
-/// the next pass finds whatever this one has missed.
+/// Reads a source folder once and emits the changes that make a destination folder match it. The source may change during the
+/// pass; the next pass finds any missed changes.
 /// </summary>
-/// <param name="emit">Receives the changes in the order in which they must be applied, one at a time.</param>
+/// <param name="emit">Receives the changes one at a time, in the order in which they must be applied.</param>
 /// <param name="settledBefore">See <see cref="TreeScanner"/>.</param>
 internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, long> settledBefore, CancellationToken cancel)
 {
     private readonly Lock _emitLock = new();
 
-    /// <summary>The first path of each file with hard links, and whether its copy is now another inode.</summary>
+    /// <summary>
+    /// For each hard-linked file: the first path found, and whether the destination file was recreated with a new inode.
+    /// </summary>
     private readonly Dictionary<FileIdentity, (string Path, bool IsNew)> _firstNames = [];
 
     private long _changes;
@@ -28,13 +30,15 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <summary>Records the files that were read, or null.</summary>
     public ReadJournal? Journal { get; init; }
 
-    /// <summary>Half of the processors, because the running instances need the rest.</summary>
+    /// <summary>Uses half of the processors, leaving the rest for the running instances.</summary>
     public static int BackgroundThreads => Math.Max(1, Environment.ProcessorCount / 2);
 
     public int Threads { get; init; } = BackgroundThreads;
 
-    /// <param name="known">The previous manifest of this folder.</param>
-    /// <param name="copy">The manifest of the copy. The pass is fastest if this is the same object.</param>
+    /// <summary>Runs one pass over the folder.</summary>
+    /// <param name="known">The previous manifest of the source folder.</param>
+    /// <param name="copy">The manifest of the destination folder. The pass is fastest if both manifests are the same
+    /// object.</param>
     /// <exception cref="IOException">A file cannot be read.</exception>
     public PassResult Run(DiskFolder root, TreeEntry known, TreeEntry copy)
     {
@@ -87,7 +91,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             }
         }
 
-        // An entry that vanished may return with a renamed parent, which does not alter this folder's change time.
+        // If an entry vanished during the pass, this folder's change time cannot be trusted. Renaming a parent folder can bring
+        // the entry back without updating that time.
         var result = found.Entry with
         {
             Children = [.. entries],
@@ -97,8 +102,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     }
 
     /// <summary>
-    /// Returns the copy's entry for each child, and deletes the other entries of the copy. A file that was renamed within the
-    /// folder is renamed in the copy, and gets its previous entry as the known one.
+    /// Returns the matching destination entry for each source entry, and deletes unmatched destination entries. A file renamed
+    /// within the folder is also renamed at the destination, and is compared with its entry under the old name.
     /// </summary>
     private TreeEntry?[] Match(string path, ScannedEntry[] children, TreeEntry? known, TreeEntry[] copies)
     {
@@ -170,7 +175,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             return found.Entry with { FirstPath = first.Path, Length = length, Hashes = [] };
         }
 
-        // The copy of a further name shares its inode with another path, so it cannot be updated in place.
+        // An additional hard link at the destination shares its inode with another path, so it cannot be updated in place.
         var reusable = CanUpdate(copy, found.Entry) ? copy : null;
         var entry =
             found.Entry.Kind == DiskEntry.FileKind
@@ -261,6 +266,6 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
         return entry;
     }
 
-    /// <summary>Includes the kind of the file, because an inode can be reused during a pass.</summary>
+    /// <summary>Identifies a file. The file type is included because an inode number can be reused during a pass.</summary>
     private readonly record struct FileIdentity(uint Device, ulong Inode, uint Kind, ulong NodeDevice, string Target);
 }

@@ -8,13 +8,15 @@ namespace Pryvd.Snapshots;
 /// <param name="Kind">The file type bits of the mode.</param>
 internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
 {
-    /// <summary>The length of a file, or the number of a device.</summary>
+    /// <summary>The file length, or the device number for a device file.</summary>
     public long Length { get; init; }
 
     /// <summary>The target of a symbolic link.</summary>
     public string Target { get; init; } = "";
 
-    /// <summary>For a further name of a file with hard links: the path of its first name, which describes the content.</summary>
+    /// <summary>
+    /// If this entry is an additional hard link, the path of the file's first link. The entry at that path describes the content.
+    /// </summary>
     public string FirstPath { get; init; } = "";
 
     /// <summary>The hashes of a file's blocks, by chunk. The element of a chunk that is all zeros is null.</summary>
@@ -26,14 +28,14 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     public ulong Inode { get; init; }
 
     /// <summary>
-    /// The change time (ctime) in nanoseconds, or 0 if the entry was read so soon after a change that a further change might not
-    /// alter that time.
+    /// The change time (ctime) in nanoseconds, or 0 if it cannot be trusted. It is untrusted if the entry was read right after a
+    /// change, because a second change might get the same ctime.
     /// </summary>
     public long Changed { get; init; }
 
     public bool IsFolder => Kind == DiskEntry.FolderKind;
 
-    /// <summary>Whether this is the first name of a regular file.</summary>
+    /// <summary>Whether this is a regular file and not an additional hard link to an earlier entry.</summary>
     public bool HasContent => Kind == DiskEntry.FileKind && FirstPath.Length == 0;
 
     /// <summary>Whether the file or folder has certainly not changed since this entry was read.</summary>

@@ -11,7 +11,7 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
 {
     private readonly Dictionary<ulong, BlockSet> _written = [];
 
-    // Consecutive changes usually concern the same folder and file, so these stay open.
+    // The most recently used folder and file stay open, because consecutive changes usually affect the same ones.
     private (string Path, DiskFolder Handle)? _parent;
     private (string Path, SafeFileHandle Handle, BlockSet Written)? _file;
 
@@ -138,7 +138,8 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
                 parent.MakeFolder(name);
                 break;
             case DiskEntry.FileKind:
-                // The inode may be that of a deleted file, whose hashes do not apply.
+                // Create the file and mark all its blocks as written. It may reuse the inode of a deleted file, whose hashes must
+                // not be used.
                 var file = parent.Write(name, isNew: true);
                 _file = (change.Path, file, WrittenOf(DiskFolder.StatHandle(file)));
                 _file.Value.Written.AddFrom(0);

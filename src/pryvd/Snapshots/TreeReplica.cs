@@ -1,9 +1,9 @@
 namespace Pryvd.Snapshots;
 
-/// <summary>A copy of a folder that only this process writes to, with its manifest.</summary>
+/// <summary>A destination folder for snapshots, together with its manifest. Only this process writes to the folder.</summary>
 internal sealed class TreeReplica : IDisposable
 {
-    /// <summary>Longer than a tick of the clock for file timestamps.</summary>
+    /// <summary>A duration longer than one tick of the kernel's file timestamp clock.</summary>
     private const long ClockTickNanos = 20_000_000;
 
     private readonly string? _manifestFile;
@@ -19,7 +19,7 @@ internal sealed class TreeReplica : IDisposable
         (Folder, _manifestFile, _bootId, _patcher) = (folder, manifestFile, bootId, new TreePatcher(folder));
         Manifest = (manifestFile is null ? null : Manifests.Load(manifestFile, bootId))?.Root ?? Manifests.Empty;
 
-        // A file that is patched within the tick of its last change keeps its change time.
+        // Do not trust change times from the last clock tick. A file modified twice within one tick keeps the same change time.
         Scan(FlushTimes.NowNanos() - ClockTickNanos);
     }
 
@@ -31,7 +31,7 @@ internal sealed class TreeReplica : IDisposable
     /// <inheritdoc cref="TreePatcher.Apply"/>
     public void Apply(TreeChange change) => _patcher.Apply(change);
 
-    /// <summary>Makes this copy equal to another one on this node. Only the blocks that differ are read.</summary>
+    /// <summary>Updates this folder to match another local folder. Only the blocks that differ are read.</summary>
     public void CatchUp(TreeReplica newer)
     {
         using var root = DiskFolder.Open(newer.Folder);

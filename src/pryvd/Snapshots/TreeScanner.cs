@@ -1,24 +1,25 @@
 namespace Pryvd.Snapshots;
 
-/// <summary>What a scan found at one path.</summary>
-/// <param name="Known">The entry of the previous manifest, or null.</param>
-/// <param name="Entry">The present entry, without its hashes and children unless it is <paramref name="Known"/>.</param>
-/// <param name="Stat">Null if nothing at or below the path has changed or has hard links.</param>
-/// <param name="Children">The entries of a folder that has a <paramref name="Stat"/>.</param>
+/// <summary>The scan result for one path.</summary>
+/// <param name="Known">The entry in the previous manifest, or null.</param>
+/// <param name="Entry">The current entry. It includes hashes and children only if it is the same object as
+/// <paramref name="Known"/>.</param>
+/// <param name="Stat">Null if the path and everything below it are unchanged and have no hard links.</param>
+/// <param name="Children">The folder's entries, if <paramref name="Stat"/> is set.</param>
 internal readonly record struct ScannedEntry(TreeEntry? Known, TreeEntry Entry, DiskEntry? Stat, ScannedEntry[]? Children)
 {
     public static ScannedEntry Unchanged(TreeEntry known) => new(known, known, null, null);
 }
 
 /// <summary>
-/// Finds the entries of a folder that have changed since a manifest was made, by their inodes and change times. It reads no file
-/// contents, and lists only the folders that have changed.
+/// Finds the files and folders that changed since a manifest was created, by comparing inodes and change times. Reads no file
+/// contents, and lists only changed folders.
 /// </summary>
-/// <param name="settledBefore">Returns the time, in nanoseconds, before which a change must lie so that every further change to
-/// a file in the folder alters the change time.</param>
+/// <param name="settledBefore">Returns a cutoff time in nanoseconds. Change times before the cutoff are trusted, because any
+/// later write would update them.</param>
 internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, int threads, CancellationToken cancel)
 {
-    /// <summary>Below this depth only large folders are scanned in parallel, which bounds the stack.</summary>
+    /// <summary>Beyond this nesting depth, only large folders are scanned in parallel. This limits stack usage.</summary>
     private const int MaxParallelDepth = 4;
 
     private const int LargeFolderEntries = 1_000;
@@ -89,7 +90,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
             return new ScannedEntry(known, Describe(folder, name, stat, limit), stat, null);
         }
 
-        // Which name of a file comes first can change without any change to the file.
+        // Report a hard-linked file even if it is unchanged, because a different link may now be found first.
         return stat.Links > 1 ? new ScannedEntry(known, known, stat, null) : ScannedEntry.Unchanged(known);
     }
 
@@ -110,7 +111,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
 
     private static List<string> AddedNames(DiskFolder folder, TreeEntry[] known)
     {
-        // A set, because a folder that changes while it is read can return a name twice.
+        // Remove duplicates: listing a folder while it is being modified can return a name twice.
         var names = folder.Names().ToHashSet(StringComparer.Ordinal);
         names.ExceptWith(known.Select(child => child.Name));
         return [.. names.Order(StringComparer.Ordinal)];

@@ -216,7 +216,7 @@ public static class SpecFiles
                 faults.Add(Fault(file, positions.Find($"{path}bundles[{bundles.Count}]"), error));
             }
 
-            // Only the last segment is stored, so that the spec does not depend on where the component file lies.
+            // Store only the last path segment, so that the spec does not depend on the component file's location.
             var name = bundle.Source.TrimEnd('/').Split('/')[^1];
             bundles.Add(new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0));
         }
@@ -340,7 +340,7 @@ public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "",
 /// <param name="Sha256">The pinned content hash; empty to use the current content.</param>
 public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "")
 {
-    /// <summary>Precedes the path of a bundle in its name, because an artifact or an image may have the same path.</summary>
+    /// <summary>Prefix that distinguishes a bundle's name from an artifact or image with the same path.</summary>
     public const string BundlePrefix = "bundle:";
 
     /// <summary>The path of a bundle, or null for other content.</summary>

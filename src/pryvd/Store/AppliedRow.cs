@@ -5,7 +5,7 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The log position that the rows on disk reflect, and their digest. Written in the same transaction as the rows.
+/// The log position and digest of the state on disk. This record is written in the same transaction as the state's rows.
 /// </summary>
 internal sealed record AppliedRow(StoreProgress StoreProgress, MultisetHash Digest)
 {

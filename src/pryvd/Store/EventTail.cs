@@ -18,7 +18,7 @@ internal readonly struct EventTail
     private EventTail(LogIndex onDisk, Event[]? items, int from, int to) =>
         (OnDisk, _items, _from, _to) = (onDisk, items, from, to);
 
-    /// <summary>Events up to this index are on disk and not in this tail.</summary>
+    /// <summary>Events up to this log index are on disk and are not in this list.</summary>
     public LogIndex OnDisk { get; }
 
     /// <summary>The events, oldest first.</summary>
@@ -33,7 +33,7 @@ internal readonly struct EventTail
         return new EventTail(OnDisk, target._items, target._from, target._to + 1);
     }
 
-    /// <summary>Returns the tail without the events of entries up to <paramref name="index"/>, which are now on disk.</summary>
+    /// <summary>Returns a list without the events up to log index <paramref name="index"/>, which are now on disk.</summary>
     public EventTail After(LogIndex index)
     {
         var from = _from;

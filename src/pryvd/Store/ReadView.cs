@@ -41,8 +41,8 @@ public sealed class ReadView
     public bool HasGapAfter(EventPosition position) => position < State.EventsPrunedTo;
 
     /// <summary>
-    /// Like <see cref="HasGapAfter"/>, but also checks the disk, where more events may have been pruned since. Call this after
-    /// reading the events.
+    /// Like <see cref="HasGapAfter"/>, but also detects events that were pruned from disk after this view was created. Call this
+    /// after reading the events.
     /// </summary>
     public bool HasLostAfter(EventPosition position) =>
         HasGapAfter(position) || position < _store.ReadRows(AppliedRow.Read).StoreProgress.EventsPrunedTo;
@@ -108,8 +108,8 @@ public sealed class ReadView
         NodeHistoryOnDisk(node).Where(item => item.Index <= Position.Index).ToList();
 
     /// <summary>
-    /// Resolves the variables that apply to a component on a node. The node's group comes from the active node, or else from the
-    /// commissioning record for that name.
+    /// Resolves the variables that apply to a component on a node. The node's group is read from the active node with that name.
+    /// If there is none, it is read from the node's commissioning record.
     /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {

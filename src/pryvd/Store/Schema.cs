@@ -16,7 +16,7 @@ internal static class Schema
     public const int Version = 2;
 
     /// <summary>
-    /// SQL expression that returns the object that an event is about. For a variable event, the name is derived from the history
+    /// SQL expression for the object that an event refers to. For a variable event, the variable name is derived from the history
     /// key (<see cref="EventRow"/>).
     /// </summary>
     public const string EventSubject =

@@ -3,7 +3,7 @@ using SQLitePCL;
 
 namespace Pryvd.Store;
 
-/// <summary>Binds the provider to the system's SQLite, which the distribution keeps patched.</summary>
+/// <summary>Loads the system's SQLite library, which receives security patches from the Linux distribution.</summary>
 internal static class SqliteLibrary
 {
     private static readonly string[] SystemNames = ["libsqlite3.so.0", "libsqlite3.so", "libsqlite3.dylib"];

@@ -79,8 +79,8 @@ public sealed class StateStore : IDisposable
     public ReadView Read() => new(this, RequireHealthy());
 
     /// <summary>
-    /// Applies committed entries, starting right after <see cref="Applied"/>. They must already be durable in the log. Readers
-    /// see them when this method returns, and they reach the disk shortly afterwards.
+    /// Applies committed log entries, starting right after <see cref="Applied"/>. The entries must already be durable in the log.
+    /// The changes are visible to readers when this method returns, and are written to the database shortly afterwards.
     /// </summary>
     public BatchResult ApplyBatch(IReadOnlyList<Entry> entries)
     {
@@ -186,7 +186,7 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    /// <summary>The digest as computed from all rows; equal to <see cref="Digest"/> unless the file is damaged.</summary>
+    /// <summary>Recomputes the digest from all rows. The result equals <see cref="Digest"/> unless the file is damaged.</summary>
     public StateDigest RecomputeDigest()
     {
         lock (_checkpointing)
@@ -364,5 +364,5 @@ public sealed record BatchResult(IReadOnlyList<CommandReply?> Replies, NewerComm
 /// <param name="Events">The newest events, so that watchers do not have to read the disk.</param>
 internal sealed record PublishedState(ClusterState State, StoreProgress StoreProgress, EventTail Events);
 
-/// <summary>The digest of the replicated rows at an index. It is the same on all nodes at that index (invariant 4).</summary>
+/// <summary>The digest of the replicated rows at a log index. All nodes have the same digest at the same index.</summary>
 public sealed record StateDigest(LogIndex Index, string Hex);

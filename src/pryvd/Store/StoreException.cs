@@ -5,7 +5,7 @@ namespace Pryvd.Store;
 
 /// <summary>
 /// A fatal store error: the disk failed, or a file is damaged or was written by a newer version. After this exception, every call
-/// to the store fails (invariant 3).
+/// to the store fails.
 /// </summary>
 public sealed class StoreException : Exception
 {

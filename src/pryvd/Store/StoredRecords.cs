@@ -78,7 +78,7 @@ internal sealed class StoredRecords : IRecords
 
     public RequestId? OldestRequest(int number) => _requests.At(number);
 
-    /// <summary>Must be called with the outcome of every command.</summary>
+    /// <summary>Updates the caches with a command's outcome. Must be called for every command.</summary>
     public void Changed(in Outcome outcome)
     {
         for (var i = 0; i < outcome.Changes.Count; i++)

@@ -65,7 +65,8 @@ public sealed class StoredUsers(StateStore store)
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
-            // Sort by removal position. The unnamed row, which represents the earliest removals, is last in key order.
+            // Sort by the log position of the removal. Key order is not enough: the row without a user name represents the
+            // earliest removals but sorts last.
             return ReadRemoved(rows)
                 .Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0)
                 .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)

@@ -118,8 +118,8 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. A recently created request id needs
-    /// no disk lookup, because all recent replies are in memory and a reply cannot predate its id.
+    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. A recent request id needs no disk
+    /// lookup, because its reply would be recent too, and all recent replies are in memory.
     /// </summary>
     /// <param name="found">The reply row, or null if there is no reply.</param>
     public bool TryFindReply(Model.RequestId id, string key, out string? found)

@@ -6,7 +6,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Receives artifacts from clients. Each artifact is uploaded once, to any node (R2).</summary>
+/// <summary>Receives artifacts from clients. A client uploads each artifact once, to any node.</summary>
 internal sealed class ArtifactService(ArtifactStore store, ImageExport images) : Pryv.V1.Artifacts.ArtifactsBase
 {
     private readonly ImageAssembler _assembler = new(store);

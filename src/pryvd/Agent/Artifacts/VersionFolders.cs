@@ -134,8 +134,8 @@ internal sealed class VersionFolders(AgentPaths paths)
     }
 
     /// <summary>
-    /// Whether a version folder is still needed. Running versions are matched by version number only. The target of another
-    /// version's symbolic link counts as in use until the link is deleted.
+    /// Whether a version folder is still needed. A folder is needed if a running process has the same version number, regardless
+    /// of content. A folder is also needed while another version has a symbolic link to it.
     /// </summary>
     private bool IsInUse(string folder)
     {

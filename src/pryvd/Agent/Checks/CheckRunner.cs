@@ -7,8 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Checks;
 
 /// <summary>
-/// Runs the health checks of this node's instances (H1) independently of each other, and reports when their combined result
-/// changes.
+/// Runs the health checks of this node's instances independently of each other. Reports each change in the combined result of an
+/// instance's checks.
 /// </summary>
 /// <param name="onHealthChanged">Called on each change. Must not throw.</param>
 /// <param name="bootMs">Reads CLOCK_BOOTTIME.</param>
@@ -185,7 +185,8 @@ internal sealed class CheckRunner(
             }
             catch (DriverException)
             {
-                // The health check passed. Driver failures are handled by the code that lists the processes.
+                // Ignores the driver error, because the health check itself passed. The code that lists processes handles driver
+                // errors.
                 return null;
             }
         }

@@ -152,7 +152,8 @@ internal static class Probes
         );
         request.Headers.Host = check.Host;
 
-        // An idle connection would look like an unfinished request when the instance is replaced.
+        // Closes the connection after the check. An idle connection would be mistaken for an unfinished request when the instance
+        // is replaced.
         request.Headers.ConnectionClose = true;
         using var reply = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
         return (int)reply.StatusCode is >= 200 and < 400 ? null : $"HTTP status {(int)reply.StatusCode}";

@@ -112,8 +112,8 @@ public sealed partial class AgentCore
         && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
-    /// Returns the lease that an earlier installation of this node may still hold. Null if no lease was granted, or if the driver
-    /// tracks the leased process.
+    /// Returns a lease that was granted before this node was reinstalled and may still be valid. Null if no lease was granted, or
+    /// if the driver knows the process that holds the lease.
     /// </summary>
     private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
         assignment.IsLeased
@@ -194,7 +194,7 @@ public sealed partial class AgentCore
 
         if (runtime.Current is { } old && AwaitsHandover(assignment, old))
         {
-            // The new checks are meant for the new version. If they are wrong, they must not stop the old version.
+            // Does not apply the new version's health checks to the old process, because a faulty check would stop that process.
             var isUnchecked = runtime.Health?.Run != old.Run && runtime.Status is { State: InstanceState.Healthy };
             return isUnchecked ? runtime with { Health = new HealthResult(old.Run, true, "") } : runtime;
         }

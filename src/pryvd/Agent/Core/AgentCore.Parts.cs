@@ -11,7 +11,7 @@ public sealed partial class AgentCore
     private bool _hasPartChanged;
 
     /// <summary>
-    /// The known parts of each instance at the start of a step. This index avoids scanning all instances for each part.
+    /// Index of parts by instance, built at the start of each reconciliation. Avoids scanning all instances for each part.
     /// </summary>
     private ILookup<InstanceId, InstanceId> _parts = Array.Empty<InstanceId>().ToLookup(id => id);
 
@@ -135,9 +135,9 @@ public sealed partial class AgentCore
             : null;
 
     /// <summary>
-    /// Whether the container that provides this part's network has exited or restarted. The part is then unreachable, and podman
-    /// cannot remove the providing container until the part stops. Process numbers increase with each start, so a higher number
-    /// reveals a restart of the provider even after a daemon restart.
+    /// Whether this part has lost its network because the container that provides the network has exited or restarted. The part
+    /// is then unreachable, and podman cannot remove that container until the part stops. A restart is detected by a higher
+    /// process number, which works even after a daemon restart.
     /// </summary>
     private bool HasLostNetwork(InstanceRuntime runtime) =>
         _stopsAtMs is null
@@ -165,8 +165,8 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Whether the stop of a part must wait for dependent parts that are also stopping. A part that fails its health checks is
-    /// stopped immediately.
+    /// Whether a part must keep running until the parts that depend on it have stopped. A part that fails its health checks does
+    /// not wait.
     /// </summary>
     private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null

@@ -8,7 +8,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A folder status that is always ready. The 'release' hook and stand-ins share the folder that their instance creates.
+    /// A folder status that is always ready. Used for the 'release' hook and for stand-ins (temporary processes during an
+    /// update), which create no folder of their own and use their instance's folder.
     /// </summary>
     private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
     {
@@ -119,8 +120,8 @@ public sealed partial class AgentCore
         && (assignment.IsRelease || IsStep(runtime));
 
     /// <summary>
-    /// Returns the step that lets a superseded release finish, because it may be in the middle of a migration. Returns null if it
-    /// must stop: it has timed out, or an operator has restarted the instance.
+    /// Lets the release process of a replaced version finish, because it may be in the middle of a migration. Returns null if the
+    /// process must stop because it timed out or an operator restarted the instance.
     /// </summary>
     private LocalStep? LetReleaseFinish(InstanceRuntime runtime)
     {

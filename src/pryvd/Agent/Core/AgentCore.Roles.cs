@@ -46,7 +46,7 @@ public sealed partial class AgentCore
     {
         var (roleKey, end) = (runtime.Configuration!.Role!.Fingerprint, LeaseEndOf(runtime, runtime.Assignment!)!.Value);
 
-        // From now on, this lease is renewed in the normal way.
+        // The replica's new lease is renewed like any other lease from now on.
         _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with
         {
             PendingRole = roleKey,

@@ -10,7 +10,10 @@ public sealed partial class AgentCore
 
     private const int ReadSocketsIntervalMs = 200;
 
-    /// <summary>Returns the ports of a process that routes and stand-ins depend on.</summary>
+    /// <summary>
+    /// Returns the ports on which a process receives routed requests, including the ports that a temporary replacement process
+    /// (stand-in) serves during an update.
+    /// </summary>
     internal static IEnumerable<PortSpec> ServingPorts(Assignment assignment) =>
         assignment.Spec.Ports.Where(port =>
             port.Part == assignment.Owner.Part && (assignment.Spec.StartsFirst || IsRouted(assignment, port))
@@ -40,8 +43,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a regular process gets the requests. A process without checks counts as healthy before it listens, so it takes
-    /// the requests back from its stand-in only when it listens.
+    /// Whether requests go to the regular process instead of its temporary replacement (stand-in). The regular process must be
+    /// listening, because a process without health checks counts as healthy before it listens.
     /// </summary>
     private bool OwnerServes(InstanceRuntime owner) =>
         CanServe(owner)
@@ -52,7 +55,10 @@ public sealed partial class AgentCore
             || IsListening(owner)
         );
 
-    /// <summary>A process that was found after a daemon restart keeps its routes until its checks have a result.</summary>
+    /// <summary>
+    /// Whether a process may receive requests. After a daemon restart, a running process continues to receive requests until its
+    /// health checks return a result.
+    /// </summary>
     private bool CanServe(InstanceRuntime runtime) =>
         _stopsAtMs is null
         && runtime is { Assignment: { Wanted: true, IsRelease: false }, Current: { } run, Status: { } status }
@@ -67,7 +73,7 @@ public sealed partial class AgentCore
             )
         );
 
-    /// <summary>Whether the status that the cluster has recorded sends requests to this process.</summary>
+    /// <summary>Whether requests are routed to this process, according to the instance status in the cluster state.</summary>
     private bool IsRoutedTo(InstanceRuntime runtime)
     {
         var assignment = runtime.Assignment!;
@@ -81,7 +87,10 @@ public sealed partial class AgentCore
             .Any(port => status.ServedPort(owner.Parent ?? owner, port.Name) == assignment.Ports[port.Name]);
     }
 
-    /// <summary>Returns whether the process was seen listening on its routed ports. If not, its sockets are read again.</summary>
+    /// <summary>
+    /// Returns whether the process is known to listen on all ports that have routes. If not, requests another check of its
+    /// sockets.
+    /// </summary>
     private bool IsListening(InstanceRuntime runtime)
     {
         if (runtime.ListeningRun == runtime.Current!.Run || !HasRoutes(runtime.Assignment!))
@@ -94,8 +103,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether the stop of a process must wait for its requests. The wait begins when the cluster has recorded that the routes
-    /// lead elsewhere, and ends when the connections that were open after the proxies' reload have closed.
+    /// Whether a process is still finishing requests and must not be stopped yet. The wait begins when the cluster routes
+    /// requests elsewhere. After the proxies have reloaded, the wait lasts until the connections that are still open have closed.
     /// </summary>
     private bool IsFinishingRequests(InstanceRuntime runtime, long run)
     {
@@ -132,7 +141,10 @@ public sealed partial class AgentCore
         return true;
     }
 
-    /// <summary>A process may take its time only if others serve meanwhile: its stand-in, its owner or other instances.</summary>
+    /// <summary>
+    /// Whether a process may finish its open requests before it stops. This is allowed only if new requests can go elsewhere: to
+    /// its temporary replacement (stand-in), to the regular process, or to other instances.
+    /// </summary>
     private bool FinishesRequests(InstanceRuntime runtime, long run)
     {
         if (

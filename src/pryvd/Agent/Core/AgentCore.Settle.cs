@@ -30,7 +30,8 @@ public sealed partial class AgentCore
 
         _hasPartChanged = false;
         _parts = _instances.Keys.ToLookup(id => id.Parent);
-        // The next step of a part depends on which other parts keep running, so that is decided for all parts first.
+        // First decides for all parts which of them can skip the restart, because the next step of each part depends on the
+        // result.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
         foreach (var instance in _instances.Keys.ToList())
         {
@@ -60,7 +61,7 @@ public sealed partial class AgentCore
         UpdateServing();
         if (_hasPartChanged)
         {
-            // Another part that was processed earlier in this pass may be waiting for this change.
+            // Schedules another pass immediately, because a part that was already processed may be waiting for this change.
             Wake(_nowMs);
         }
     }
@@ -383,8 +384,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Shortens a lease that was extended for a planned daemon restart. While the extended lease lasts, no other node can take
-    /// over the instance, even if this node fails.
+    /// Shortens a lease that was extended for a planned daemon restart. An extended lease would delay a failover if this node
+    /// failed.
     /// </summary>
     private void ShortenLease(InstanceRuntime runtime)
     {

@@ -4,9 +4,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Replaces processes without a gap. The release steps run first, and then the stand-ins start, all beside the old processes.
-/// The old processes stop only when every stand-in has proven healthy. A stand-in stops when its owner serves again. Each
-/// decision follows from what is running, so a restarted daemon continues at the same point.
+/// Replaces processes without downtime. A stand-in is a temporary process of the new version that serves requests while the
+/// regular process restarts. The release steps run first, and then the stand-ins start. The old processes stop only when every
+/// stand-in is healthy. A stand-in stops when the regular process serves again. All decisions are derived from the running
+/// processes, so a restarted daemon continues at the same point.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -20,7 +21,9 @@ public sealed partial class AgentCore
             ? standIn
             : null;
 
-    /// <summary>Whether a process runs an older version and is replaced start-first.</summary>
+    /// <summary>
+    /// Whether a process runs an older version and must keep running until its replacement has started (a start-first update).
+    /// </summary>
     private static bool AwaitsHandover(Assignment assignment, DriverInstance run) =>
         assignment.Spec.StartsFirst && run.SpecVersion != assignment.RunVersion;
 
@@ -40,7 +43,10 @@ public sealed partial class AgentCore
     private static bool IsReadyToTakeOver(InstanceRuntime standIn) =>
         IsProven(standIn) && !IsOutdated(standIn) && standIn.StandInFailure is null;
 
-    /// <summary>Whether a process may stop only after its stand-in has taken over. One that serves nothing just stops.</summary>
+    /// <summary>
+    /// Whether a process must keep running until its temporary replacement (stand-in) receives the requests. A process that
+    /// serves no requests can stop immediately.
+    /// </summary>
     private bool NeedsStandIn(InstanceRuntime owner) =>
         IsToBeReplaced(owner)
         && StandInOf(owner) is { } standIn
@@ -70,7 +76,7 @@ public sealed partial class AgentCore
         && !(runtime.Assignment!.Previous is { HasOtherParts: true } && MainProcesses(runtime).Any(RunsOtherVersion))
         && !UnfinishedSteps(runtime).Any(step => NeedsChangedPart(step, acceptsStandIns: false));
 
-    /// <summary>Whether a part waits for another part that has to be replaced first, such as a new version of a database.</summary>
+    /// <summary>Whether a part depends on another part that must be updated first, such as a database.</summary>
     private bool NeedsChangedPart(InstanceRuntime part, bool acceptsStandIns) =>
         part.Assignment!.Spec.After.Keys.Select(name => RuntimeOf(part.Instance with { Part = name }))
             .Concat(OwnerOfNetwork(part) is { } owner ? [owner] : [])
@@ -78,12 +84,18 @@ public sealed partial class AgentCore
             .Where(needed => !acceptsStandIns || StandInOf(needed) is null)
             .Any(needed => (needed.Current ?? needed.LastEnd) is not { } run || !needed.IsUpToDate(run));
 
-    /// <summary>Whether the previous processes are being kept while the release steps and the stand-ins start.</summary>
+    /// <summary>
+    /// Whether the old processes keep running while the new version runs its release steps and starts its temporary processes
+    /// (stand-ins).
+    /// </summary>
     private bool IsOverlapping(InstanceRuntime runtime) =>
         MainProcesses(runtime).Any(other => (RunsOtherVersion(other) && !IsStep(other)) || NeedsStandIn(other))
         && CanOverlap(runtime);
 
-    /// <summary>Returns the version state while a release step or a stand-in is not ready, and otherwise null.</summary>
+    /// <summary>
+    /// Returns the installation state to report while a release step or a temporary replacement process (stand-in) is not ready.
+    /// Otherwise returns null.
+    /// </summary>
     private VersionInstallState? PendingOverlap(InstanceRuntime runtime)
     {
         var assignment = runtime.Assignment!;
@@ -128,7 +140,10 @@ public sealed partial class AgentCore
     private static VersionInstallState FailedBecauseOf(InstanceRuntime failed, string reason) =>
         new(VersionStage.Failed, $"{reason}; 'pryvd logs {failed.Instance}' has its output", 1, null);
 
-    /// <summary>Returns the next step of a stand-in, or null if the regular rules apply to the process.</summary>
+    /// <summary>
+    /// Returns the next action for a temporary replacement process (stand-in). Returns null if the rules for regular processes
+    /// apply.
+    /// </summary>
     private LocalStep? StepOfStandIn(InstanceRuntime standIn)
     {
         if (standIn is not { Assignment: { IsStandIn: true, Wanted: true } assignment, Starting: null, Alive.Count: <= 1 })
@@ -149,7 +164,8 @@ public sealed partial class AgentCore
             return null;
         }
 
-        // A stand-in of an earlier version is better than nothing, so it stays for as long as its owner cannot serve.
+        // A temporary replacement process (stand-in) keeps running until the regular process can serve, even if its version is
+        // outdated.
         if (standIn.IsUpToDate(run) && standIn.StandInFailure is null && (NeedsStandIn(owner) || !OwnerServes(owner)))
         {
             return NoteFailure(standIn, LocalDiff.Running(standIn, run, _nowMs));
@@ -164,7 +180,10 @@ public sealed partial class AgentCore
             };
     }
 
-    /// <summary>Records a failure of a stand-in. As for any new version, a single crash is not a failure.</summary>
+    /// <summary>
+    /// Records that a temporary replacement process (stand-in) has failed. A single crash does not count as a failure, as with
+    /// any new version.
+    /// </summary>
     private LocalStep NoteFailure(InstanceRuntime standIn, LocalStep step)
     {
         var failure =
@@ -182,8 +201,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Lets a stand-in get requests once it has been healthy and listening for the time that the update policy requires. A
-    /// version that exits soon after its start therefore gets no request.
+    /// Routes requests to a temporary replacement process (stand-in) once it has been healthy and listening for as long as the
+    /// update policy requires. A version that exits soon after starting therefore receives no requests.
     /// </summary>
     private void ProveStandIn(InstanceRuntime standIn)
     {
@@ -213,7 +232,9 @@ public sealed partial class AgentCore
         Wake(provenRun == run.Run ? long.MaxValue : provenAtMs);
     }
 
-    /// <summary>Delays the stop of a changed part while an old process that may still need it finishes its requests.</summary>
+    /// <summary>
+    /// Whether the stop of a changed part must wait. An old process may still need the part to finish its open requests.
+    /// </summary>
     private bool WaitsForHandover(InstanceRuntime runtime) =>
         _stopsAtMs is null
         && runtime.Assignment is { IsAuxiliary: false }
@@ -222,7 +243,10 @@ public sealed partial class AgentCore
         && !NeedsStandIn(runtime)
         && Parts(runtime).Any(other => NeedsStandIn(other) && IsReadyToTakeOver(StandInOf(other)!));
 
-    /// <summary>Explains in the daemon's log why a start-first process stops before its successor runs.</summary>
+    /// <summary>
+    /// Returns a log message that explains why a process stops before its replacement has started, although the update policy is
+    /// start-first.
+    /// </summary>
     private string DescribeMissingStandIn(InstanceRuntime owner) =>
         StandInOf(owner) is { } standIn && FindStandInObstacle(owner, standIn) is { } obstacle
             ? $", without a stand-in: {obstacle}"

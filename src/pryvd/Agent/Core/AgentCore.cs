@@ -7,8 +7,8 @@ namespace Pryvd.Agent.Core;
 
 /// <summary>
 /// The decision logic of a node's agent: a single-threaded state machine that turns events into effects, without I/O or a clock.
-/// The leader assigns instances. The agent decides only when to restart an instance (H5) and when to delay a start because the
-/// instance may be running elsewhere (invariant 7).
+/// The leader assigns instances. The agent decides only when to restart an instance, and when to delay a start because the
+/// instance may be running elsewhere.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -402,8 +402,8 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Persists that the instance's data folder was created, so that a loss of the folder is detected even before the cluster has
-    /// recorded it.
+    /// Records on disk that the instance's data folder was created. A later loss of the folder is then detected even if the
+    /// cluster has not yet recorded the creation.
     /// </summary>
     private void OnFolderCreated(AgentEvent.FolderCreated made)
     {

@@ -55,8 +55,8 @@ public abstract record AgentEffect
     public sealed record Start(StartRequest Request) : AgentEffect
     {
         /// <summary>
-        /// The assignment, if it is the 'release' hook or the process that has the hook. For a hook that the data does not need,
-        /// the result is <see cref="AgentEvent.ReleaseSkipped"/>.
+        /// Set only when starting the 'release' hook or the process that defines the hook. If the hook does not need to run on
+        /// the current data, the result is <see cref="AgentEvent.ReleaseSkipped"/>.
         /// </summary>
         public Assignment? Releasing { get; init; }
     }

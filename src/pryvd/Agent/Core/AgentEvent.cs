@@ -70,7 +70,7 @@ public abstract record AgentEvent
         public bool NeedsThaw { get; init; }
     }
 
-    /// <summary>The 'release' hook was not started, because its version has already run with the data.</summary>
+    /// <summary>The 'release' hook was skipped, because this version has already run on the instance's current data.</summary>
     public sealed record ReleaseSkipped(InstanceId Instance, long Version, long Restart) : AgentEvent;
 
     /// <summary>The 'thaw' hook has finished. The error is null on success.</summary>
@@ -131,9 +131,7 @@ public abstract record AgentEvent
     /// <summary>Answers <see cref="AgentEffect.Report"/>: no leader accepted the report in time.</summary>
     public sealed record ReportFailed(long Sequence) : AgentEvent;
 
-    /// <summary>
-    /// A job's task on this node has finished or changed its status, and must be reported to the leader immediately.
-    /// </summary>
+    /// <summary>A job step on this node has finished or changed its status. The leader must be notified immediately.</summary>
     public sealed record WorkChanged : AgentEvent;
 
     /// <summary>An operator requested a restart of this part only.</summary>
@@ -160,7 +158,7 @@ public abstract record AgentEvent
 
 /// <summary>The node's capacity, placement score and tags, as sent in each report.</summary>
 /// <param name="Score">From 0 (place nothing on this node) to 100.</param>
-/// <param name="Tags">Tags reported by plugin executables (O7).</param>
+/// <param name="Tags">Tags reported by plugin executables.</param>
 public sealed record NodeMeasure(
     int CpuMillis,
     int MemoryMb,

@@ -61,7 +61,9 @@ public sealed record AcceptedAssignment(
     /// </summary>
     public bool HasRemovedUsers { get; init; }
 
-    /// <summary>The <see cref="Configuration.ContentHashes"/> that the most recent process has received.</summary>
+    /// <summary>
+    /// Hashes of the configuration that the most recent process has received. See <see cref="Configuration.ContentHashes"/>.
+    /// </summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Configuration.NoHashes;
 }
 

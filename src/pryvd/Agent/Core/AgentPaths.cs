@@ -25,8 +25,8 @@ public sealed record AgentPaths(string Data)
     public string Homes => $"{Data}/homes";
 
     /// <summary>
-    /// Holds the last snapshots of homes, which share their blocks and serve only to find the next changes. No component can have
-    /// this name.
+    /// Folder for the latest snapshot of each data folder. The snapshots share disk blocks with the data and are used only to
+    /// detect changes. No component can have this folder's name.
     /// </summary>
     public string SnapshotReferences => $"{Homes}/.snapshots";
 
@@ -83,7 +83,10 @@ public sealed record AgentPaths(string Data)
 
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
-    /// <summary>The stand-in of an instance without parts has its folder beside the instance's folder, not inside it.</summary>
+    /// <summary>
+    /// The folder of an instance's rendered configuration files. If the instance has no parts, its temporary replacement process
+    /// (stand-in) uses a sibling folder instead of a subfolder.
+    /// </summary>
     public string FilesOf(InstanceId instance) =>
         instance.Part == StandIns.Name ? $"{Files}/{instance.Parent}.{StandIns.Name}" : $"{Files}/{instance}";
 

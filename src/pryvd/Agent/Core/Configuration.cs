@@ -17,8 +17,8 @@ public sealed record Configuration
     public const string RoleKey = "/role";
 
     /// <summary>
-    /// Key in <see cref="ContentHashes"/> that records a restart which was skipped because the process's configuration had not
-    /// changed.
+    /// Key in <see cref="ContentHashes"/> that marks a skipped restart. A restart is skipped if the process's configuration has
+    /// not changed.
     /// </summary>
     public const string SkippedRestartKey = "/restart";
 

@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Tracks the crashes of an instance under one assignment, to compute the restart backoff and detect crash loops (H5).
+/// Tracks the crashes of an instance under one assignment, to compute the restart backoff and detect crash loops.
 /// </summary>
 /// <param name="Streak">Number of crashes since a process last stayed up for the whole crash loop window.</param>
 /// <param name="RecentCrashes">Times of the latest crashes within the window, on CLOCK_BOOTTIME.</param>
@@ -14,8 +14,8 @@ namespace Pryvd.Agent.Core;
 public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes, bool IsLoop, long NextAtMs)
 {
     /// <summary>
-    /// Number of consecutive starts without a passing health check that counts as a crash loop. Such starts fail too slowly to
-    /// reach the normal crash limit within the time window.
+    /// An instance is in a crash loop after this many consecutive starts that never pass a health check. Such starts fail too
+    /// slowly to reach the normal crash limit within the time window.
     /// </summary>
     private const int MaxNeverHealthy = 2;
 

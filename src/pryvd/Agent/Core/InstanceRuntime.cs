@@ -55,19 +55,30 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Id of the process that was seen listening on all its routed ports.</summary>
     public long? ListeningRun { get; init; }
 
-    /// <summary>Whether routes should lead to this process. Tracked only for parts and for start-first processes.</summary>
+    /// <summary>
+    /// Whether requests should be routed to this process. Tracked only for parts and for processes with the start-first update
+    /// policy.
+    /// </summary>
     public bool Serves { get; init; }
 
-    /// <summary>For a stand-in: the process that is healthy and listening, and since when.</summary>
+    /// <summary>
+    /// Id of the temporary replacement process (stand-in) that is healthy and listening, and the time at which it reached that
+    /// state.
+    /// </summary>
     public (long Run, long SinceMs)? HealthySince { get; init; }
 
-    /// <summary>For a stand-in: id of the process that has been healthy for long enough to get requests.</summary>
+    /// <summary>
+    /// Id of the temporary replacement process (stand-in) that has been healthy long enough to receive requests.
+    /// </summary>
     public long? ProvenRun { get; init; }
 
-    /// <summary>For a stand-in: why it failed with the current assignment. It is then not started again.</summary>
+    /// <summary>
+    /// The reason why the temporary replacement process (stand-in) failed. The process is not started again until the assignment
+    /// changes.
+    /// </summary>
     public FailedAttempt? StandInFailure { get; init; }
 
-    /// <summary>For the 'release' hook: the version and the restart counter for which the data did not need it.</summary>
+    /// <summary>The version and restart counter for which the 'release' hook was skipped as unnecessary.</summary>
     public (long Version, long Restart)? SkippedRelease { get; init; }
 
     /// <summary>Ids of the processes that were asked to stop.</summary>
@@ -99,7 +110,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public GrantedLease? Lease { get; init; }
 
     /// <summary>
-    /// A lease granted to an earlier installation of this node. The instance may still be running undetected under that lease.
+    /// A lease that was granted before this node was reinstalled. The instance may still be running undetected under that lease.
     /// </summary>
     public InheritedLease? PreviousLease { get; init; }
 
@@ -125,8 +136,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public string? PendingRole { get; init; }
 
     /// <summary>
-    /// Identifies the replica role (<see cref="RoleInfo.Fingerprint"/>) for which the data has already been copied from the
-    /// primary.
+    /// The replica role for which the data has already been copied from the primary, as a <see cref="RoleInfo.Fingerprint"/>.
     /// </summary>
     public string? SyncedRole { get; init; }
 

@@ -89,8 +89,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Returns the step for an instance that should be stopped. Data that a job delivered is still moved into the data folder, so
-    /// that the data is in the usual place even if the instance never starts on this node.
+    /// Returns the next action for an instance that should be stopped. If a job has copied data to this node, that data is still
+    /// moved into the data folder, even if the instance never starts here.
     /// </summary>
     private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) =>
         runtime.Alive.Count > 0
@@ -434,8 +434,9 @@ public static class LocalDiff
         );
 
     /// <summary>
-    /// Whether a rollback has returned a release step to a version in which it succeeded before. Like the 'release' hook, the
-    /// step does not run again, unless it has a shared folder that the newer version may have filled.
+    /// Whether a release step can be skipped after a rollback because it has already succeeded in the restored version. The
+    /// 'release' hook is skipped in the same way. A step with a shared folder runs again, because the newer version may have
+    /// written to that folder.
     /// </summary>
     private static bool IsRolledBackStep(InstanceRuntime runtime, Assignment assignment) =>
         runtime.LastEnd is { } last

@@ -147,10 +147,11 @@ internal static class PartAggregator
             };
     }
 
-    /// <summary>Returns the ports that serve requests although the state of the instance does not say so.</summary>
+    /// <summary>Returns the ports that are serving requests even though the instance's overall state is not healthy.</summary>
     private static ServedPorts ServedPortsOf(InstanceRuntime instance, List<InstanceRuntime> group)
     {
-        // A replica serves only in its role, and no part serves data that may be frozen or may belong to removed users.
+        // A replica serves requests only once its role is applied. No part serves requests while its data may be frozen or may
+        // include data of removed users.
         var isHealthy = instance.Status!.State == InstanceState.Healthy;
         if (!isHealthy && (instance.Assignment!.Spec.IsReplicated || group.Exists(MayHaveUnfitData)))
         {
@@ -167,13 +168,18 @@ internal static class PartAggregator
         );
     }
 
-    /// <summary>Whether a part's data is known to need a hook before it is served, or has not been examined yet.</summary>
+    /// <summary>
+    /// Whether a part must not serve requests yet because a hook must first run on its data. Also true if the data has not been
+    /// checked yet.
+    /// </summary>
     private static bool MayHaveUnfitData(InstanceRuntime part) =>
         part.Assignment is { IsAuxiliary: false, Spec.Hooks: var hooks }
         && (hooks.ContainsKey(HookNames.Thaw) || hooks.ContainsKey(HookNames.Delete))
         && (part.NeedsThaw || part.HasRemovedUsers || part is { Current: null, LastEnd: null });
 
-    /// <summary>Whether a part is healthy with the previous version while the new version gets ready.</summary>
+    /// <summary>
+    /// Whether a part is still running the previous version and is healthy, while the new version is being prepared.
+    /// </summary>
     private static bool StillRunsPrevious(InstanceRuntime part) =>
         part is { Status.State: InstanceState.Healthy, Current: { } run } && !part.IsUpToDate(run);
 
@@ -203,7 +209,8 @@ internal static class PartAggregator
         counted = isDone ? parts : counted;
         if (counted.Exists(StillRunsPrevious))
         {
-            // The release steps belong to the new version. The parts that wait for them report their progress.
+            // Ignores the release steps, which belong to the new version. Their progress appears in the status of the parts that
+            // wait for them.
             counted =
             [
                 .. counted

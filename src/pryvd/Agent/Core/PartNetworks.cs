@@ -73,8 +73,8 @@ internal static class PartNetworks
             : number;
 
     /// <summary>
-    /// Returns the containers that get the addresses after those of the parts. The 'release' hook and the stand-ins can run at
-    /// the same time, so each has its own position.
+    /// Returns the names of the auxiliary containers: the 'release' hook and the temporary replacements (stand-ins). Their
+    /// addresses follow the addresses of the parts. Each needs its own address, because they can run at the same time.
     /// </summary>
     private static IEnumerable<string> AuxiliaryNames(Assignment assignment)
     {

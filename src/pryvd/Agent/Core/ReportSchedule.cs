@@ -37,7 +37,7 @@ public sealed record ReportSchedule(
     private const int MinTimeoutMs = 500;
     private const int MaxTimeoutMs = 3_000;
 
-    /// <summary>Hash of the leader's list of this node's data folders, from the leader's last reply.</summary>
+    /// <summary>Hash of the data folders that the leader has recorded for this node, taken from its last reply.</summary>
     private long LeaderHomesHash { get; init; }
 
     /// <summary>

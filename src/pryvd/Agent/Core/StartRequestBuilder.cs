@@ -72,7 +72,9 @@ public static class StartRequestBuilder
     public static Redactor RedactorFor(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration) =>
         Redactor.Create(assignment.Spec, EnvironmentOf(assignment, self, epoch, configuration), configuration);
 
-    /// <summary>Returns a line of a unit file. The values of variables stay text, although systemd reads the line again.</summary>
+    /// <summary>
+    /// Builds one line of a systemd unit file. Variable values are escaped, so that systemd does not expand them.
+    /// </summary>
     internal static string UnitLine(
         string key,
         string text,

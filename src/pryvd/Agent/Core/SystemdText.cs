@@ -6,8 +6,8 @@ namespace Pryvd.Agent.Core;
 internal static partial class SystemdText
 {
     /// <summary>
-    /// Prevents the expansion of specifiers such as %h, and of variables in command lines. A percentage stays as it
-    /// is, because settings such as MemoryHigh=80% know no specifiers.
+    /// Escapes specifiers such as %h, and variables in command lines, so that systemd does not expand them. A percentage such as
+    /// MemoryHigh=80% is not escaped, because such settings do not support specifiers.
     /// </summary>
     public static string Escape(string key, string text)
     {

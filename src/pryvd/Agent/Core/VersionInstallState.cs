@@ -14,7 +14,9 @@ public enum VersionStage
     /// <summary>The version is installed, and its <c>release</c> hook is running.</summary>
     Releasing,
 
-    /// <summary>The version is installed, and waits for its release steps or its stand-ins.</summary>
+    /// <summary>
+    /// The version is installed. Its release steps or its temporary replacement processes (stand-ins) are not ready yet.
+    /// </summary>
     Overlapping,
     Ready,
     Failed,
@@ -31,8 +33,8 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
     private const int LastDelayMs = 60_000;
 
     /// <summary>
-    /// Maximum number of attempts for prepare steps, which are limited because they have side effects. Fetching, in contrast, is
-    /// retried indefinitely with backoff, because its failures are usually temporary.
+    /// Maximum number of attempts for prepare steps. The limit exists because these steps have side effects. Fetching is retried
+    /// indefinitely with backoff, because its failures are usually temporary.
     /// </summary>
     private const int MaxPrepareFailures = 5;
 
@@ -42,7 +44,9 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
     /// <summary>Whether the version's image declares a volume for data.</summary>
     public bool HasVolumes { get; init; }
 
-    /// <summary>Whether a process that only has to restart also keeps running until the stage is ready.</summary>
+    /// <summary>
+    /// Whether plain restarts are also delayed until the version is ready. The running process continues in the meantime.
+    /// </summary>
     public bool DelaysRestart { get; init; }
 
     public bool IsInProgress => Stage is VersionStage.Checking or VersionStage.Fetching or VersionStage.Preparing;

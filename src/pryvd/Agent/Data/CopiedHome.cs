@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Manages the copy of a data folder that a move creates on the target node. Files get their final owner as they arrive, while
-/// root is still writing to the same folders. The copy is therefore staged below a folder that only root can enter.
+/// Manages the staging folder that receives an instance's data on the target node of a move. Only root can enter its parent
+/// folder, because files get their final owner on arrival, while root is still writing next to them.
 /// </summary>
 internal static class CopiedHome
 {

@@ -11,10 +11,10 @@ internal sealed class CopyRetention(CopyCatalog catalog)
     /// <summary>Folders whose cleanup failure was already logged, so that each failure is logged only once.</summary>
     private HashSet<string> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>The start of the period in which this node has been running without a jump in the cluster's clock.</summary>
+    /// <summary>The time since which this node has been running with no jump in the cluster's clock.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
 
-    /// <summary>Returns warnings for retired data folders that may contain an instance's last writes.</summary>
+    /// <summary>Returns warnings for data folders that are no longer in use but may contain an instance's last writes.</summary>
     public static IReadOnlyList<NodeWarning> LeftBehind(IEnumerable<DataCopy> copies) =>
         [
             .. copies

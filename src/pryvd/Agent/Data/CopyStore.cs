@@ -54,7 +54,8 @@ internal static class CopyStore
     }
 
     /// <summary>
-    /// Renames a folder to free its path. The retention policy later assigns an expiry time if the folder has none.
+    /// Moves a folder aside so that its path can be reused. If the folder has no expiry time, the retention policy assigns one
+    /// later.
     /// </summary>
     /// <param name="home">The data folder next to which the renamed folder is placed. Null if the folder is itself the data
     /// folder.</param>
@@ -82,7 +83,10 @@ internal static class CopyStore
     /// <summary>Changes the retention of a retired folder.</summary>
     public static void SetTerms(string folder, RetentionTerms terms) => WriteTerms(folder, folder, terms);
 
-    /// <summary>Moves a folder to an instance's data path and deletes the marker file in it, which may predate a purge.</summary>
+    /// <summary>
+    /// Makes a folder the data folder of an instance. The old marker file in the folder is deleted, because it may date from
+    /// before the component was purged.
+    /// </summary>
     public static void Adopt(Action move, string home)
     {
         lock (RenameLock)

@@ -6,8 +6,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Applies an operator's decision about an instance whose data is missing (invariant 11). The marker file is written last, and
-/// the instance cannot start until the marker exists.
+/// Applies an operator's decision about an instance whose data is missing. The marker file is written last, and the instance
+/// cannot start until that file exists.
 /// </summary>
 internal sealed partial class HomeFolders
 {
@@ -82,8 +82,8 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Returns the folder's marker if it belongs to this instance, and otherwise null. Markers of other instances or clusters are
-    /// ignored, because they cannot be used to find this instance's removed users.
+    /// Returns the folder's marker file if it belongs to this instance, and otherwise null. A marker from another instance or
+    /// cluster cannot tell which users were removed from this instance.
     /// </summary>
     public HomeMarker? MarkerOf(Assignment assignment, string folder) =>
         HomeMarker.TryRead(folder) is { } marker
@@ -131,8 +131,9 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Rejects a folder inside the data directory of another daemon on the same machine, whose instances may be running. This
-    /// instance's own folder is exempt, which allows recovery from a previous data directory of this node.
+    /// Rejects a folder inside the data directory of another daemon on this machine, because that daemon's instances may be
+    /// running. A folder that belongs to this instance is allowed, so that data can be recovered from this node's previous data
+    /// directory.
     /// </summary>
     private void RequireNotOwnedByOtherNode(Assignment assignment, string source)
     {

@@ -11,8 +11,8 @@ namespace Pryvd.Agent.Data;
 internal sealed class DataLostException(string message) : Exception(message);
 
 /// <summary>
-/// Manages the data folders of instances. A persistent folder (home) is created only if the assignment states that none has
-/// existed before, and this class never deletes persistent folders. A scratch folder is created and deleted with its instance.
+/// Manages the data folders of instances. A persistent folder (home) is created only if the assignment states that the instance
+/// has never had one. This class never deletes persistent folders. A scratch folder is created and deleted with its instance.
 /// </summary>
 internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, TimeProvider clock)
 {
@@ -310,8 +310,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if ((assignment.HomeMade || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
-            // Do not report data loss, which would trigger an automatic failover to the standby. A separately mounted data disk
-            // may be newer than the node's own disk.
+            // The folder is older than expected. This is not reported as data loss, which would trigger an automatic failover to
+            // the standby. A separately mounted data disk may be newer than the node's own disk.
             if (marker?.Generation < assignment.HomeFrom && FileStat.FromPath(folder) is { IsMountPoint: true })
             {
                 throw new IOException(lost);
@@ -355,8 +355,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
-        // Ignore a stale staging folder. A restored older disk can still contain the folder after an operator has already chosen
-        // the instance's data.
+        // Ignores a stale staging folder. Such a folder can reappear when the disk is restored from an older image, after an
+        // operator has already chosen which data the instance uses.
         if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= assignment.HomeJob)
         {
             return null;

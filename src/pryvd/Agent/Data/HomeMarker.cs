@@ -9,13 +9,14 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The marker file that identifies which instance a data folder belongs to (invariant 11). The file is stored inside the folder,
-/// so it is missing if a disk is not mounted or the folder was emptied.
+/// The marker file that identifies which instance a data folder belongs to. The file is stored inside the folder, so it is
+/// missing if a disk is not mounted or the folder was emptied.
 /// </summary>
 /// <param name="Generation">Generation of the assignment under which the folder was created.</param>
 /// <param name="Job">Id of the job that moved the data to this node, or 0. A folder with a lower job id contains older
 /// data.</param>
-/// <param name="KeptUntil">When a folder that a move left behind will be deleted. Null for the active data folder.</param>
+/// <param name="KeptUntil">When the old folder on the source node of a move will be deleted. Null for the active data
+/// folder.</param>
 internal sealed partial record HomeMarker(
     string ClusterId,
     string Instance,
@@ -28,8 +29,8 @@ internal sealed partial record HomeMarker(
     public const string FileName = ".pryvd-home";
 
     /// <summary>
-    /// Placeholder generation for a data folder that is populated before the instance is assigned. The value sorts after any
-    /// purge and is replaced by the generation of the first assignment.
+    /// Placeholder generation for a data folder that is filled before the instance is assigned. The value is the highest
+    /// possible, so the folder counts as newer than any purge of the component. The first assignment replaces the value.
     /// </summary>
     public const long NoAssignmentYet = long.MaxValue;
 
@@ -60,7 +61,7 @@ internal sealed partial record HomeMarker(
     public bool IsLeft { get; init; }
 
     /// <summary>
-    /// Log position up to which the data of removed users has been deleted from this folder, comparable to
+    /// The data of users who were removed up to this log position has been deleted from this folder. Compare with
     /// <see cref="Model.Users.UserTombstone.RemovedAt"/>. Empty if unknown, as in markers written by version 0.3.
     /// </summary>
     public string Left
@@ -75,15 +76,15 @@ internal sealed partial record HomeMarker(
     public bool IsReturned { get; init; }
 
     /// <summary>
-    /// The last version with a 'release' hook that started with this data, as COMPONENT:VERSION. Null if there was none, or if an
-    /// earlier release wrote the marker.
+    /// The last component version that had a 'release' hook and was started on this data, as COMPONENT:VERSION. Null if there was
+    /// none, or if an older pryvd version wrote the marker.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Released { get; init; }
 
     /// <summary>
-    /// Log position that guards against reused user names. Data in this folder belongs to the current user of the same name if
-    /// that user was created at or before this position (see <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
+    /// A log position used to detect reused user names. If a user was created at or before this position (see
+    /// <see cref="Model.Users.User.CreatedAt"/>), the data under that name in this folder belongs to that user. Empty if unknown.
     /// </summary>
     public string Given
     {

@@ -56,7 +56,8 @@ internal static class HomeOwnership
         }
         catch (UnauthorizedAccessException) when ((mode & SetIds) != 0)
         {
-            // systemd forbids the daemon to set these bits, and the kernel clears them when the owner changes.
+            // Clears the set-user-id and set-group-id bits. systemd forbids the daemon to set them, and the kernel clears them
+            // anyway when the owner changes.
             File.SetUnixFileMode(folder, mode & ~SetIds);
         }
     }

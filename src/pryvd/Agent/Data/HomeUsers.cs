@@ -3,8 +3,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Determines which removed users may still have data in an instance's data folder (S9), based on the folder's marker and the
-/// cluster's removal records. Restored data carries the marker from the time when it was copied.
+/// Determines which removed users may still have data in an instance's data folder. Compares the folder's marker file with the
+/// cluster's removal records. In restored data, the marker dates from the time of the copy.
 /// </summary>
 /// <param name="Removed">Users removed from the instance since <see cref="HomeMarker.Left"/>, oldest first.</param>
 /// <param name="Find">Looks up the current user with a given name key.</param>
@@ -41,14 +41,15 @@ internal sealed record HomeUsers(
         Find(removed.Key) is not { } current || !IsHere(current, removed) || WasCreatedLater(current, removed);
 
     /// <summary>
-    /// Whether a removed user's name was reused by a new user of this instance, whose data is not in this folder.
+    /// Whether a new user of this instance has the same name as a removed user, and this folder does not contain the new user's
+    /// data.
     /// </summary>
     public bool IsNameReused(UserTombstone removed) =>
         Find(removed.Key) is { } current && IsHere(current, removed) && WasCreatedLater(current, removed);
 
     /// <summary>
-    /// Builds a removal record from a user name that the component reports, for a removed user whose name the cluster no longer
-    /// stores.
+    /// Builds a removal record for a removed user whose name the cluster no longer stores. The name comes from the component
+    /// instead.
     /// </summary>
     /// <param name="unnamed">The record that represents all removed users whose names were discarded.</param>
     /// <param name="key">The lookup key of the name.</param>
@@ -71,8 +72,8 @@ internal sealed record HomeUsers(
         };
 
     /// <summary>
-    /// Returns the updated marker for an instance that is serving requests, even if data of removed users remains. Data that is
-    /// written under a user name from now on belongs to the current user of that name.
+    /// Returns the marker to write once the instance serves requests, even if data of removed users remains. From then on, new
+    /// data under a user name belongs to the current user with that name.
     /// </summary>
     /// <param name="servedUntil">Users created after this log position may find another user's data under their name.</param>
     public HomeMarker MarkerAfterServing(string servedUntil) =>
@@ -81,9 +82,7 @@ internal sealed record HomeUsers(
             Given = string.CompareOrdinal(servedUntil, Marker.Given) > 0 ? servedUntil : Marker.Given,
         };
 
-    /// <summary>
-    /// Whether a user was possibly removed since this data was last in use, and the cluster no longer stores that user's name.
-    /// </summary>
+    /// <summary>Whether this data may include a removed user whose name the cluster no longer stores.</summary>
     private bool HasForgotten(UserTombstone unnamed) => string.CompareOrdinal(unnamed.RemovedAt, Marker.Given) > 0;
 
     private bool IsHere(User current, UserTombstone removed) => current.Home == removed.Instance.Ordinal || HasCopy(current.Key);

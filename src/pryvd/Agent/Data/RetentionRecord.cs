@@ -6,9 +6,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// A file next to a retired data folder that stores the retention settings for which the folder's marker has no fields. The
-/// expiry time of a folder with a marker is stored in the marker, where version 0.4 reads it. For other folders, this file
-/// supplies the expiry time.
+/// A file that stores retention settings for a data folder that is no longer in use. The file is next to the folder. If the
+/// folder has a marker file, the expiry time is stored in the marker instead, where version 0.4 reads it.
 /// </summary>
 /// <param name="Inode">The folder's inode number, so that the record does not apply to a later folder with the same name.</param>
 internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms)

@@ -9,9 +9,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The on-disk standby of one instance, stored as two directory trees that are updated alternately. Each sync round updates the
-/// older tree and then marks it as complete, so a crash during a round leaves the other tree usable. A third tree may hold a
-/// pre-update snapshot. Only root can enter the folder.
+/// The on-disk standby of one instance, stored as two directory trees that are updated alternately. Each sync updates the older
+/// tree and then marks it as complete, so a crash during a sync leaves the other tree usable. A third tree may hold a snapshot
+/// from before the last update. Only root can enter the folder.
 /// </summary>
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)
@@ -27,7 +27,7 @@ internal sealed partial record StandbyFolder(string Path)
 
     private string ExpiryFile => $"{Path}/former";
 
-    /// <summary>Folder for the temporary files of a sync round.</summary>
+    /// <summary>Folder for the temporary files of a standby sync.</summary>
     public string Work => $"{Path}/work";
 
     /// <summary>
@@ -74,21 +74,21 @@ internal sealed partial record StandbyFolder(string Path)
     public string TreeOf(string name) => $"{Path}/{name}";
 
     /// <summary>
-    /// Path of the sorted list of source files from when the tree was last complete. Each NUL-terminated entry contains a file's
-    /// id, change time and name.
+    /// Path of a sorted list of the instance's files, as of the last complete sync into the given directory tree. Each
+    /// NUL-terminated entry contains a file's id, change time and name.
     /// </summary>
     public string FilesOf(string name) => $"{Path}/{name}.files";
 
     /// <summary>
-    /// Path of the list of files that sync rounds have modified since the tree was last complete. These files may be newer or
-    /// older than the tree's file list states.
+    /// Path of the list of files that unfinished syncs have modified in the given directory tree. The tree's main file list is
+    /// not reliable for these files.
     /// </summary>
     public string TouchedOf(string name) => $"{Path}/{name}.touched";
 
     /// <summary>Path of the manifest that describes the files of a tree and the hashes of their blocks.</summary>
     public string ManifestOf(string name) => $"{Work}/{name}.manifest";
 
-    /// <summary>The directory tree that the next sync round updates.</summary>
+    /// <summary>The directory tree that the next standby sync updates.</summary>
     public string Next
     {
         get
@@ -99,10 +99,10 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Durably marks a directory tree as being modified, before a sync round changes it. After a machine crash, copied data may
-    /// be lost, so the next round compares the entire tree.
+    /// Records on disk that a standby sync is about to modify a directory tree. After a machine crash, copied data may be lost,
+    /// so the next sync compares the entire tree.
     /// </summary>
-    /// <returns>True if an earlier round changed the tree and did not finish.</returns>
+    /// <returns>True if an earlier sync changed the tree and did not finish.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public bool Open(string tree)
     {
@@ -213,7 +213,9 @@ internal sealed partial record StandbyFolder(string Path)
     public string? PreUpdateTreeOf(long snapshotTimeMs) =>
         Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
 
-    /// <summary>Releases the pre-update snapshot, so that the next sync round may reuse its directory tree.</summary>
+    /// <summary>
+    /// Releases the snapshot from before the last update, so that the next standby sync may reuse its directory tree.
+    /// </summary>
     public void ReleasePreUpdateCopy()
     {
         lock (_gate)
@@ -226,8 +228,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Reserves the latest complete snapshot for a job that turns it into the instance's data folder. Sync rounds do not replace
-    /// a reserved snapshot.
+    /// Reserves the latest complete snapshot for a job that turns it into the instance's data folder. A standby sync does not
+    /// replace a reserved snapshot.
     /// </summary>
     /// <exception cref="IOException">There is no complete snapshot.</exception>
     public CompleteCopy Take(long job)
@@ -244,8 +246,8 @@ internal sealed partial record StandbyFolder(string Path)
     public string? TakenBy(long job) => Complete is { } complete && complete.Job == job ? TreeOf(complete.Tree) : null;
 
     /// <summary>
-    /// Moves the older directory tree out of the standby, to seed a new copy of the instance's data. The next sync round
-    /// recreates the tree.
+    /// Moves the standby's older directory tree elsewhere, as a starting point for copying the instance's data. The next standby
+    /// sync recreates the tree.
     /// </summary>
     /// <param name="to">Destination of the tree.</param>
     /// <param name="files">Destination of the tree's file list.</param>
@@ -265,12 +267,12 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Preserves the standby's older directory tree if an operator has since replaced the instance's data. The tree may be the
-    /// only copy of the replaced data, and the next sync round would overwrite it.
+    /// Moves the standby's older directory tree aside if an operator has since replaced the instance's data. The tree may be the
+    /// only copy of the replaced data, and the next sync would overwrite it.
     /// </summary>
     /// <param name="until">When the preserved tree expires.</param>
     /// <param name="hasSpace">Whether the disk has space for another copy of a folder.</param>
-    /// <returns>The new path. Null if there is no such tree, or if the disk would lack space for the next round.</returns>
+    /// <returns>The new path. Null if there is no such tree, or if the disk would lack space for the next sync.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? MoveReplacedAside(DateTimeOffset until, Func<string, bool> hasSpace)
     {
@@ -285,7 +287,8 @@ internal sealed partial record StandbyFolder(string Path)
             return null;
         }
 
-        // If the tree already has an expiry time, the daemon exited while moving it aside, and the move is completed now.
+        // Completes an interrupted rename. If the directory tree already has an expiry time, the daemon exited while moving the
+        // tree aside.
         if (
             replaced.KeptUntil is null
             && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree)))
@@ -300,8 +303,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Releases the snapshot that an unsuccessful job had reserved. The job may have changed file owners, so the next sync round
-    /// into this directory tree compares all files.
+    /// Releases the snapshot that an unsuccessful job had reserved. The job may have changed file owners, so the next sync into
+    /// this directory tree compares all files.
     /// </summary>
     public void Release()
     {
@@ -329,14 +332,17 @@ internal sealed partial record StandbyFolder(string Path)
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
 /// <param name="HeldMs">How long the instance was frozen for the snapshot.</param>
 /// <param name="Job">Id of the job that is turning this snapshot into the instance's data folder, or 0.</param>
-/// <param name="Kept">The pre-update snapshot, which sync rounds do not change. Both snapshots may use the same directory
-/// tree.</param>
+/// <param name="Kept">The snapshot from before the last update, which standby syncs do not change. Both snapshots may use the
+/// same directory tree.</param>
 internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long Job = 0, PreUpdateCopy? Kept = null)
 {
-    /// <summary>Identifies the instance's data set (its lineage) at the start of the sync round.</summary>
+    /// <summary>
+    /// Identifies the data set that the instance had when the standby sync started. The value changes when an operator replaces
+    /// the data.
+    /// </summary>
     public long Lineage { get; init; }
 
-    /// <summary>The standby's term number at the start of the sync round.</summary>
+    /// <summary>The standby's term number when the sync started.</summary>
     public long Term { get; init; }
 }
 

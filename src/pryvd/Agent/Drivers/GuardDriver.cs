@@ -80,7 +80,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             );
         }
 
-        // A user who can set variables must not be able to inject other settings into a unit.
+        // Rejects line breaks, so that a variable value cannot inject additional settings into a systemd unit.
         if (request.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
         {
             throw new DriverException(
@@ -342,8 +342,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>
-    /// Until 0.6: describes a feature of the request that a 0.3 guard does not support, or returns null. Such a guard would
-    /// misread the output of a terminal and run out of memory.
+    /// Until 0.6: returns a description of a requested feature that a version 0.3 guard does not support, or null. Such a guard
+    /// would misread terminal output and run out of memory.
     /// </summary>
     private static string? FindUnsupportedFeature(StartRequest request)
     {

@@ -6,8 +6,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Starts a guard that is not a child of this process. The guard has its own session and another parent, so it outlives the
-/// daemon and the terminal. If systemd runs the guard as a unit, the daemon connects to that guard and never starts its own.
+/// Starts the guard as a detached process, so that it outlives the daemon and the terminal. If systemd runs the guard as a unit,
+/// the daemon connects to that guard and never starts its own.
 /// </summary>
 /// <param name="pryvdCommand">The command line that runs pryvd: a path, and any arguments before the verb.</param>
 internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string dataDir)

@@ -5,8 +5,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Stops a guard and all its instances when a development cluster shuts down. In a normal cluster, instances outlive the daemon
-/// (invariant 9).
+/// Stops a guard and all its instances when a development cluster shuts down. In a normal cluster, instances outlive the daemon.
 /// </summary>
 public static class GuardShutdown
 {

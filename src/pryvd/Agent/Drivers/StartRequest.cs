@@ -91,7 +91,7 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// <summary>Path of the stored image, or empty if unknown.</summary>
     public string ImageArchive { get; init; } = "";
 
-    /// <summary>The bundles, which are unpacked in the folder of the version.</summary>
+    /// <summary>The file bundles for the container. They are unpacked in the folder of the component version.</summary>
     public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
 
     /// <summary>The container's network, or null to use the node's network.</summary>
@@ -179,8 +179,8 @@ public sealed record DriverInstance(
     public string Error { get; init; } = "";
 
     /// <summary>
-    /// When the latest freeze of the process ended or will end at the latest, on CLOCK_BOOTTIME (see
-    /// <see cref="IDriver.FreezeAsync"/>). 0 if the process was never frozen. A frozen process cannot respond.
+    /// The end of the most recent freeze of the process, on CLOCK_BOOTTIME (see <see cref="IDriver.FreezeAsync"/>). During a
+    /// freeze, this is the deadline. 0 if the process was never frozen. A frozen process cannot respond.
     /// </summary>
     public long FrozenUntilBootMs { get; init; }
 

@@ -34,8 +34,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private const int KilledExitCode = 137;
 
     /// <summary>
-    /// Shell script that runs the program with the pseudo-terminal as its controlling terminal. A session acquires a controlling
-    /// terminal by opening it.
+    /// Shell script that runs the program with the pseudo-terminal as its controlling terminal. Opening the terminal makes it the
+    /// controlling terminal of the Unix session.
     /// </summary>
     private const string EnterTerminal = "exec \"$@\" <>\"$0\" >&0 2>&0";
 

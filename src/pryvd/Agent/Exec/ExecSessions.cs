@@ -27,7 +27,9 @@ internal sealed class ExecSessions
     /// <summary>Whether an exec session is still active in the instance.</summary>
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
 
-    /// <summary>Ends the session that has a fresh container with the instance's data, so that the instance can start.</summary>
+    /// <summary>
+    /// Ends the exec session that runs in a temporary container on the stopped instance's data, so that the instance can start.
+    /// </summary>
     public Task CloseShellAsync(InstanceId instance) =>
         _shells.TryGetValue(instance, out var shell) ? shell.CloseAsync() : Task.CompletedTask;
 
@@ -59,8 +61,8 @@ internal sealed class ExecSessions
             _running[session] = instance.Parent;
             try
             {
-                // Check for a job only after registering the session, to avoid a race. Either the job sees the session and waits,
-                // or the session sees the job.
+                // Checks for a job only after registering the exec session, to avoid a race. Either the job sees the exec session
+                // and waits, or this check sees the job.
                 if (JobOf(context, instance.Parent) is { } job)
                 {
                     throw Errors.Conflict(
@@ -122,7 +124,8 @@ internal sealed class ExecSessions
 
         try
         {
-            // Check again after registering the container. Either a start sees the container and waits, or this sees the start.
+            // Checks again after registering the container, to avoid a race with a start of the instance. Either the start sees
+            // the container and waits, or this check sees the start.
             if (ExecCommandBuilder.FindAssignment(context, assignment.Instance).Wanted)
             {
                 throw Errors.Conflict($"{instance} is being started; try again.");

@@ -9,8 +9,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Agent.Exec;
 
 /// <summary>
-/// A fresh container for an exec session in a stopped instance. It has the image, the data and the variables of the instance, but
-/// runs only an idle shell and publishes no port. It runs on a lease, so the guard removes it if the daemon exits.
+/// A temporary container for an exec session in a stopped instance. The container uses the instance's image, data and variables,
+/// but runs only an idle shell and publishes no ports. It holds a lease, so the guard removes it if the daemon exits.
 /// </summary>
 /// <param name="assignment">The part, or the instance if it has no parts.</param>
 internal sealed class ShellContainer(AgentContext context, Assignment assignment) : IAsyncDisposable
@@ -30,7 +30,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
 
     public (InstanceId Instance, long Run) Id => (assignment.Instance with { Part = Name }, _run);
 
-    /// <summary>Signals that the instance is about to start, so the session must end.</summary>
+    /// <summary>Signals that the instance is about to start, so the exec session must end.</summary>
     public CancellationToken Closing => _close.Token;
 
     public static bool Is(InstanceId instance) => instance.Part == Name;
@@ -71,7 +71,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         }
     }
 
-    /// <summary>Ends the session, and completes when the container no longer uses the data.</summary>
+    /// <summary>Ends the exec session. Completes when the container no longer uses the instance's data.</summary>
     public async Task CloseAsync()
     {
         await _close.CancelAsync();
@@ -121,7 +121,10 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         );
     }
 
-    /// <summary>A part that shares the network of another part gets its own address, because the other part is stopped.</summary>
+    /// <summary>
+    /// Returns the network settings for the temporary container. A part that normally shares another part's network gets its own
+    /// address here, because the other part is stopped.
+    /// </summary>
     private static ContainerNetwork? NetworkOf(ContainerNetwork? network) =>
         network is null or { Mode: PartNetwork.None }
             ? network
@@ -142,7 +145,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         }
         catch (Exception failure) when (failure is OperationCanceledException or DriverException)
         {
-            // The session has ended, or the lease expires and ends it.
+            // No action is needed. Either the exec session has already ended, or it ends when the lease expires.
         }
     }
 

@@ -181,7 +181,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
             names.Add(("nodes", (_nodes = data.Nodes).Value));
         }
 
-        // Routes change when an instance restarts, so they are not available to a file that triggers a restart.
+        // Routes are not available to a template whose changes restart the instance, because the restart itself changes the
+        // routes.
         if (file.OnChange != FileChange.Restart && file.Template.Contains("routes", StringComparison.Ordinal))
         {
             names.Add(("routes", (_routes = data.Routes).Value));

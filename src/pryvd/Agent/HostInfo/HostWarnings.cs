@@ -24,8 +24,8 @@ internal static class HostWarnings
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(14);
 
     /// <summary>Returns the current warnings.</summary>
-    /// <param name="session">Null while the node has no session.</param>
-    /// <param name="context">Null while the agent is between sessions.</param>
+    /// <param name="session">Null while the node is not active in a cluster.</param>
+    /// <param name="context">Null while the agent is not running.</param>
     /// <param name="dashboardUntil">Expiry of the dashboard's certificate, or null if it has none.</param>
     public static IEnumerable<NodeWarning> Collect(ClusterSession? session, AgentContext? context, DateTimeOffset? dashboardUntil)
     {

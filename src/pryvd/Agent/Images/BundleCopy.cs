@@ -6,10 +6,10 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Copies a bundle into a data folder that containers also write to. Only the differences to the previously copied bundle are
-/// applied, so the folder changes as if its owner had edited it in place, and the files of the program stay.
+/// Copies a bundle of files into a data folder that containers also write to. Only the changes since the previous bundle are
+/// applied, so files that the container created are preserved.
 /// </summary>
-/// <param name="homePath">The data folder's path in the home, with a leading slash.</param>
+/// <param name="homePath">The folder's path within the instance's data folder, with a leading slash.</param>
 /// <param name="account">The container's user, or null for root.</param>
 internal sealed class BundleCopy(string home, string homePath, UserAccount? account)
 {
@@ -62,7 +62,9 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
     private static bool IsFolder(string path) => FileStat.FromPath(path) is { IsFolder: true };
 
-    /// <summary>Returns a text that changes whenever the entry changes, or null if the entry does not exist.</summary>
+    /// <summary>
+    /// Returns a fingerprint of a file, folder or link for detecting changes, or null if the path does not exist.
+    /// </summary>
     private static string? MarkOf(string path)
     {
         switch (FileStat.FromPath(path))
@@ -103,7 +105,8 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
     private void Put(string source, string path, string mark, string? previousMark)
     {
-        // The program may have removed a folder, or replaced it with a link that points out of the home.
+        // Checks the parent folders. The container may have removed one, or replaced it with a link that points outside the data
+        // folder.
         foreach (var parent in ParentsOf(path).Where(parent => !IsFolder(_folder + parent)))
         {
             SetAside(parent);
@@ -151,7 +154,9 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         account?.Chown(_folder + path, recursive: false);
     }
 
-    /// <summary>Keeps what the program wrote at a path that the bundle replaces. One such copy is kept for each path.</summary>
+    /// <summary>
+    /// Saves a backup of a file that the container wrote, before the bundle replaces the file. Only one backup is kept per path.
+    /// </summary>
     private void SetAside(string path)
     {
         if (FileStat.FromPath(_folder + path) is null)
@@ -171,7 +176,8 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     }
 
     /// <summary>
-    /// An SQLite database is never replaced, because a copy from a developer's machine would destroy the live one.
+    /// Whether the file is an SQLite database. A bundle never replaces a database, because a copy from a developer's machine
+    /// would destroy the live data.
     /// </summary>
     private static bool IsDatabase(string path)
     {

@@ -6,12 +6,12 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Prepares the data folders and bundles of a container before it starts. The home records where each path of a part was stored
-/// at its last start, so that the part finds the same data again when a mount disappears but the image still declares a volume.
+/// Prepares the data folders and bundles of a container before it starts. Also records where each container path is stored. The
+/// part then finds the same data if a mount is removed from the component file but the image still declares a volume.
 /// </summary>
 internal sealed class ContainerFolders(ContainerRequest container, ImageInfo image)
 {
-    /// <summary>Separates a recorded path in the spec from the path that was used for it.</summary>
+    /// <summary>Separates the two values of a record: the path from the spec, and the path that was actually used.</summary>
     private const char Separator = '\n';
 
     private readonly IReadOnlyList<string> _targets = NodeImages.Targets(container.Data, image.Volumes, container.Folders);
@@ -64,7 +64,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         return folder;
     }
 
-    /// <summary>Returns the request with the folders that hold the part's data, and records them.</summary>
+    /// <summary>
+    /// Finds and records the folders that hold the part's data. Returns the request, updated with these folders.
+    /// </summary>
     private ContainerRequest Locate()
     {
         var recordPath = HomeState.PathOf(container.Home, "mounts", container.PartFolder);
@@ -98,7 +100,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         };
     }
 
-    /// <summary>Whether the home already had data before the first part recorded its folders.</summary>
+    /// <summary>
+    /// Whether the instance's data folder already contained data before any part recorded its folder locations.
+    /// </summary>
     private bool IsLegacyHome(string records)
     {
         var marker = $"{records}/legacy";
@@ -114,8 +118,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// A volume that only the image declares has a private folder. If that folder does not exist yet, the volume takes over the
-    /// data that the container saw at this path before, as in compose.
+    /// Returns the folder for a volume that the image declares but the component file does not. Such a volume gets a private
+    /// folder. If that folder does not exist yet, the volume reuses the data that was previously at this container path, as in
+    /// Docker Compose.
     /// </summary>
     private string LocateImageVolume(string target, string own, string? lastUsed)
     {
@@ -128,8 +133,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Version 0.4 did not mount a named folder below another data path, so the container wrote into the outer folder. Such files
-    /// are moved from a private outer folder. In a shared outer folder they stay, because other parts may use them there.
+    /// Returns the location of a named folder, and migrates its files from version 0.4. That version did not mount a named folder
+    /// nested in another data path, so the container wrote into the outer folder. The files are moved only if the outer folder is
+    /// private, because other parts may use them in a shared folder.
     /// </summary>
     private string LocateNamed(string target, string own, bool mayHaveLegacyData)
     {
@@ -151,7 +157,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Returns the path in the home that an outer mount shows at the target, or null if there is no outer mount.
+    /// Returns where a container path is stored in the data folder if an enclosing mount covers that path. Returns null if there
+    /// is no enclosing mount.
     /// </summary>
     private string? InsideOuterFolder(string target) =>
         _targets.Where(other => IsBelow(target, other) && WasMounted(other)).MaxBy(other => other.Length) is { } outer
@@ -170,7 +177,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         path.Length == 0 || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
 
     /// <summary>
-    /// Moves the content of a folder into another one. Of two files with one name, the older ends up in the source.
+    /// Moves the contents of one folder into another. If both contain a file with the same name, the newer file goes to the
+    /// destination folder and the older file to the source folder.
     /// </summary>
     private static void Merge(string from, string to)
     {
@@ -190,7 +198,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         }
     }
 
-    /// <summary>An engine cannot create a mount point inside a read-only mount.</summary>
+    /// <summary>
+    /// Creates a mount point in advance, because the container engine cannot create one inside a read-only mount.
+    /// </summary>
     private static void CreateMountPoint(ContainerMount mount, List<ContainerMount> all)
     {
         if (all.Where(other => IsBelow(mount.Target, other.Target)).MaxBy(other => other.Target.Length) is not { IsReadOnly: true } outer)

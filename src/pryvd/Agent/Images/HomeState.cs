@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Small tables that pryvd keeps about the folders of containers. They are stored in the home, outside every mount, so that they
-/// move and are restored together with the data.
+/// Stores small metadata tables about a container's folders. The tables are in the instance's data folder but outside every
+/// mount, so they are moved and restored together with the data.
 /// </summary>
 internal static partial class HomeState
 {

@@ -9,8 +9,8 @@ using Pryvd.Agent.Artifacts;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Creates the artifact of an image from layers that a client has uploaded and from layers of the images that this node already
-/// stores. The result is an ordinary image archive, so nodes fetch and load it like any other.
+/// Assembles an image archive from uploaded layers and from layers that this node already stores. The result is an ordinary
+/// artifact, which nodes fetch and load like any other image.
 /// </summary>
 internal sealed class ImageAssembler(ArtifactStore store)
 {
@@ -82,7 +82,10 @@ internal sealed class ImageAssembler(ArtifactStore store)
             : throw new InvalidDataException($"The uploaded content is not that of the layer {digest}.");
     }
 
-    /// <summary>Takes layers only from intact artifacts, because a damaged layer would pass into every later version.</summary>
+    /// <summary>
+    /// Adds layers from stored images. Only intact artifacts are used, because a damaged layer would be copied into every later
+    /// version.
+    /// </summary>
     private async Task AddStoredLayersAsync(
         IReadOnlyList<string> digests,
         Dictionary<string, FileRange> layers,

@@ -50,7 +50,9 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         };
     }
 
-    /// <summary>Returns the artifact under which a component uses an image, or null.</summary>
+    /// <summary>
+    /// Returns the artifact that contains the given image, if a component uses that image. Otherwise returns null.
+    /// </summary>
     public ArtifactContent? FindInUse(string id) =>
         FindExistingArtifact(id) is var (sha256, size)
             ? new ArtifactContent

@@ -28,7 +28,7 @@ internal sealed class NodeImages(string? enginePath)
     /// </summary>
     public Engine Engine => new(enginePath ?? _defaultSockets.FirstOrDefault(File.Exists) ?? _defaultSockets[^1]);
 
-    /// <summary>The processor architecture of this node, as images name it.</summary>
+    /// <summary>The processor architecture of this node, in the notation that container images use.</summary>
     public static string Architecture { get; } =
         RuntimeInformation.OSArchitecture.ToString().ToLowerInvariant() switch
         {
@@ -102,7 +102,7 @@ internal sealed class NodeImages(string? enginePath)
         var mounts = new ContainerFolders(container, image).Prepare();
         if (container.Files is { } files)
         {
-            // The files may have been rendered before the image's user was known.
+            // Changes the owner of the rendered files, which may have been written before the image's user was known.
             Directory
                 .GetFiles(files, "*", SearchOption.AllDirectories)
                 .ToList()
@@ -215,8 +215,8 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Populates a new folder from the image. Parts and versions with the same image share a version folder, which has only the
-    /// paths of the first one, so any other path is read from the image itself.
+    /// Populates a new data folder with the image's files. Parts and versions with the same image share one version folder. That
+    /// folder contains only the paths that the first of them needed, so other paths are read from the image itself.
     /// </summary>
     private static void Fill(ContainerRequest container, string target, ImageInfo image, string folder)
     {
@@ -313,10 +313,9 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Rejects a docker engine that uses userns-remap. Checking at image load is sufficient, because toggling the setting causes
-    /// all images to be loaded again.
+    /// Rejects a Docker engine that uses userns-remap. The check is needed only when an image is loaded, because changing this
+    /// setting forces all images to be loaded again.
     /// </summary>
-    /// <param name="info">The engine's response to /info.</param>
     internal static void RequireNoUserRemapping(JsonElement? info)
     {
         if (info is { } engineInfo && Strings(engineInfo, "SecurityOptions").Any(option => option.Split(',')[0] == "name=userns"))

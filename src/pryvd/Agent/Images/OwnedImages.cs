@@ -11,9 +11,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Tracks the images that pryvd pulled into this node's container engine, and removes them when no component needs them.
-/// Pre-existing images and images that a user has tagged since the pull are never removed. Each tracked image has a file, named
-/// after the image id, that lists its tags and, once a component has run the image, <see cref="Used"/>.
+/// Tracks the images that pryvd pulled into this node's container engine, and removes them when no component needs them. An image
+/// is never removed if it existed before the pull or was tagged by hand afterwards. Each image has a tracking file, named after
+/// the image id, that lists its tags. <see cref="Used"/> is added to the file once a component has run the image.
 /// </summary>
 internal sealed class OwnedImages(AgentPaths paths)
 {

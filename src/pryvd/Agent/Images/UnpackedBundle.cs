@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>The files of a bundle in the folder of a version.</summary>
+/// <summary>Unpacks a bundle of files into the folder of a component version.</summary>
 internal static class UnpackedBundle
 {
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
@@ -25,7 +25,8 @@ internal static class UnpackedBundle
         var target = new LayeredFolder(folder, "");
         var freeSpace = new ArtifactSpaceCheck(version);
 
-        // Web servers derive cache validators from the modification time, so each version needs a new one.
+        // Uses the current time as the modification time. Web servers derive cache validators from this time, so it must change
+        // with each version.
         var now = TimeProvider.System.GetUtcNow();
         try
         {

@@ -3,8 +3,8 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>
-/// Presents the log files of one instance as a single stream while the guard writes and rotates them. The kernel knows the
-/// current name of an open file, so the next file is found after any number of rotations.
+/// Presents the log files of one instance as a single stream while the guard writes and rotates them. The reader asks the kernel
+/// for the current name of its open file, and so finds the next file after any number of rotations.
 /// </summary>
 internal sealed class LogFiles(string folder)
 {

@@ -49,7 +49,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             ct.ThrowIfCancellationRequested();
             var lines = new LogLines();
 
-            // If a line ended with two carriage returns, the guard removed only one.
+            // Removes a remaining carriage return. If a line ended with two, the guard removed only one.
             if (
                 cursor.Next(buffer, (text, _) => lines.Lines.Add(LineOf(text is [.. var rest, (byte)'\r'] ? rest : text)))
                 is var (_, position)

@@ -11,7 +11,7 @@ namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
 /// Monitors the disk that holds the data folder. Restores the reserved emergency space, and reports when the disk is nearly full
-/// or slow (M14).
+/// or slow.
 /// </summary>
 internal sealed class DiskMonitor(NodeHost host)
 {

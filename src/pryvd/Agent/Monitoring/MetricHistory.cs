@@ -41,7 +41,7 @@ internal sealed class MetricHistory
         }
     }
 
-    /// <summary>Records one round of samples.</summary>
+    /// <summary>Records the samples of one sampling interval.</summary>
     /// <param name="capacity">This node's capacity.</param>
     public void Add(DateTimeOffset time, IReadOnlyList<MetricSample> samples, (double Cpu, double Memory, double Disk) capacity)
     {

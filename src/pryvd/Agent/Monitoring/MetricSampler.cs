@@ -8,10 +8,10 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Samples the metrics of this node and its instances during a cluster session, and saves them to a file. The metrics are used
-/// only for charts, so a hang or failure in the sampler blocks nothing else.
+/// Samples the metrics of this node and its instances, and saves them to a file. The metrics are used only for charts, so a hang
+/// or failure in the sampler blocks nothing else.
 /// </summary>
-/// <param name="history">The history, shared by all sessions.</param>
+/// <param name="history">The metric history, which outlives this sampler.</param>
 /// <param name="traffic">Request counters of this node's proxies.</param>
 internal sealed class MetricSampler(
     ClusterSession session,
@@ -21,7 +21,7 @@ internal sealed class MetricSampler(
     string dataDir
 )
 {
-    /// <summary>Number of sampling intervals between saves to disk, and therefore the maximum number lost in a crash.</summary>
+    /// <summary>The history is saved to disk after this many samples. A crash loses at most this many samples.</summary>
     private const int StepsToSave = 30;
 
     private static readonly TimeSpan GuardTimeout = TimeSpan.FromSeconds(2);

@@ -4,7 +4,9 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Agent.Monitoring;
 
-/// <summary>Reads small kernel files into a reused buffer, because thousands are read per round. Not thread-safe.</summary>
+/// <summary>
+/// Reads small kernel files into a reused buffer, because each sampling pass reads thousands of them. Not thread-safe.
+/// </summary>
 internal sealed class ProcFile
 {
     private readonly byte[] _buffer = new byte[16 << 10];

@@ -37,7 +37,10 @@ internal sealed class ProcessTreeMeter(ProcFile files)
         return new Usage(cpu, (own + shared) * (double)Environment.SystemPageSize, double.NaN);
     }
 
-    /// <summary>Finds the root through the parent chain, or through the session if a parent has exited.</summary>
+    /// <summary>
+    /// Finds the root process of a process tree by following parent pids. If a parent has exited, uses the Unix session id
+    /// instead.
+    /// </summary>
     private static int RootOf(int pid, IReadOnlySet<int> roots, Dictionary<int, Process> processes)
     {
         for (

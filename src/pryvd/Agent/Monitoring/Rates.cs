@@ -9,7 +9,7 @@ internal sealed class Rates
     private Dictionary<(string Of, MetricKind Measure), (double Counter, long Timestamp)> _now = [];
     private (long? Before, long? Now) _roundStarts;
 
-    /// <summary>Starts a sampling round. Counters that the previous round did not include are dropped.</summary>
+    /// <summary>Starts a sampling pass. Drops the counters that were not sampled in the previous pass.</summary>
     public void StartRound() => (_before, _now, _roundStarts) = (_now, [], (_roundStarts.Now, Stopwatch.GetTimestamp()));
 
     /// <summary>Records a counter value and returns its rate.</summary>

@@ -12,8 +12,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>
-/// Follows this node's containers: learns their addresses, and keeps the names of the network in their hosts files. This runs
-/// apart from the table, so that an engine that hangs does not delay a failover.
+/// Tracks the addresses of this node's containers, and writes the private network's host names into their hosts files. Runs
+/// separately from the nftables updates, so that a hung container engine does not delay a failover.
 /// </summary>
 /// <param name="changed">Called when the addresses of containers have changed.</param>
 internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine, Action changed)
@@ -25,7 +25,9 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     /// <summary>How long the engine is polled for a container whose start was requested.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time of each pending start, and the id of the container that it replaces.</summary>
+    /// <summary>
+    /// For each container that is being started: the time of the request, and the id of the container that it replaces.
+    /// </summary>
     private readonly ConcurrentDictionary<InstanceId, (long At, string? Replaced)> _starting = new();
 
     private volatile List<RunningContainer> _running = [];
@@ -43,12 +45,15 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
 
     private TimeProvider Clock => session.Context.Clock;
 
-    /// <summary>Sets the names that containers get from now on. The table must already translate their addresses.</summary>
+    /// <summary>
+    /// Sets the host names to write into the containers' hosts files. The nftables rules for their addresses must already be
+    /// loaded.
+    /// </summary>
     public void Publish(ClusterState state, IReadOnlyList<NetworkName> names) => _published = new Published(state, names);
 
     /// <summary>
-    /// Passes names to the engine, so that a container has them from its first instruction. The numbered instances of other
-    /// components would make the request too large, and follow a moment later.
+    /// Adds the private network's host names to a start request, so that they resolve as soon as the container starts. The names
+    /// of other components' individual instances would make the request too large, so they are added shortly after the start.
     /// </summary>
     public StartRequest AddNames(StartRequest request, ClusterState state)
     {

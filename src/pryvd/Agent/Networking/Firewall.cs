@@ -5,18 +5,20 @@ using Pryvd.Network;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>Loads the node's nftables table, and resets the connections that it no longer allows.</summary>
+/// <summary>Loads the node's nftables table, and resets connections that the new rules no longer allow.</summary>
 internal sealed class Firewall(NetworkTools tools)
 {
     private const string DockerChain = "DOCKER-USER";
     private const int SocketsPerCommand = 100;
 
-    /// <summary>Listing a chain may take at most one part in this many of the time.</summary>
+    /// <summary>
+    /// Limits how often an nftables chain is listed. A value of 100 means that listing may use at most 1/100 of the elapsed time.
+    /// </summary>
     private const int ListingBudget = 100;
 
     private (long At, TimeSpan Duration) _lastListing;
 
-    /// <summary>Loads the whole table, or only its differences from the plan that is in effect.</summary>
+    /// <summary>Loads the whole nftables table, or only the changes if an earlier plan is already loaded.</summary>
     public async Task LoadAsync(NetworkPlan? current, NetworkPlan plan, CancellationToken cancel)
     {
         var script = current is null ? Ruleset.Full(plan) : Ruleset.Difference(current, plan);
@@ -27,8 +29,8 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Whether the table still has its rules. nft reads all elements to list a chain, which takes a second in the largest
-    /// clusters. Between two listings, only the existence of the table is checked.
+    /// Whether the nftables table still contains its rules. Listing a chain takes a second in the largest clusters, because nft
+    /// reads all elements. Between listings, this method checks only that the table exists.
     /// </summary>
     public async Task<bool> IsIntactAsync(CancellationToken cancel)
     {
@@ -56,8 +58,8 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Lets connections of the private network reach container ports that docker does not publish. A drop in docker's table
-    /// overrides any rule of ours, so this takes one rule in the chain that docker provides for other programs.
+    /// Lets traffic from the private network reach container ports that Docker does not publish. Docker's drop rules override
+    /// pryvd's own table, so one rule is added to the chain that Docker provides for other programs.
     /// </summary>
     public async Task PassDockerAsync(string range, CancellationToken cancel)
     {
@@ -72,10 +74,11 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Ends the connections whose targets are gone. A client that only waits for a reply sends nothing that could be refused, so
-    /// its socket is closed. A client that is still connecting is left alone: its next attempt gets a new target.
+    /// Resets connections to targets that no longer exist. The client's socket is closed directly, because a client that is
+    /// waiting for a reply sends no packet that could be rejected. A client that is still connecting is skipped, because its next
+    /// attempt reaches a new target.
     /// </summary>
-    /// <param name="pids">A process in each container that has a network of its own, by the container's address.</param>
+    /// <param name="pids">The pid of one process in each container with its own network, by container address.</param>
     public async Task ResetAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
     {
         var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-d", plan.Network.ServiceRange], cancel);

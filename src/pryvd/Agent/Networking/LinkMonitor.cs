@@ -7,10 +7,10 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>Watches the tunnels to the other nodes, and explains why one does not work.</summary>
+/// <summary>Monitors the WireGuard tunnels to the other nodes, and diagnoses tunnels that do not work.</summary>
 internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock)
 {
-    /// <summary>Limits the probes of one round. In a larger cluster, successive rounds take turns.</summary>
+    /// <summary>Maximum number of peers probed in one pass. In a larger cluster, the peers are probed in rotation.</summary>
     private const int MaxPeers = 100;
 
     private const int FailuresForAlert = 3;
@@ -18,7 +18,9 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     private const int SmallPacketBytes = 100;
     private const int LargePacketAttempts = 2;
 
-    /// <summary>WireGuard renews a session that is in use after two minutes, and gives it up after three.</summary>
+    /// <summary>
+    /// Maximum lifetime of a WireGuard session. WireGuard renews an active session after two minutes and discards it after three.
+    /// </summary>
     private static readonly TimeSpan SessionLifetime = TimeSpan.FromMinutes(3);
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.5);
@@ -33,8 +35,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         _failures.Where(item => item.Value >= FailuresForAlert).Select(item => item.Key).Take(MaxReportedPeers);
 
     /// <summary>
-    /// Returns the nodes with instances that neither report nor answer. A node whose daemon is merely stopped still answers, and
-    /// its instances keep their connections.
+    /// Returns the nodes that have instances but neither report to the leader nor answer network probes. If only a node's daemon
+    /// is stopped, the node still answers probes, and connections to its instances stay open.
     /// </summary>
     public async Task<HashSet<NodeId>> FindDownAsync(ClusterState state, CancellationToken cancel)
     {
@@ -43,7 +45,7 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         return [.. silent.Where((_, position) => answers.ElementAtOrDefault(position) is null).Select(node => node.Id)];
     }
 
-    /// <summary>Runs one round of probes. Links that failed before are probed in every round.</summary>
+    /// <summary>Probes the tunnels once. Tunnels that failed before are always included.</summary>
     public async Task WatchAsync(ClusterState state, CancellationToken cancel)
     {
         var peers = Peers(state).Where(node => !node.IsUnresponsive && node.NetworkKey.Length > 0).ToList();
@@ -122,8 +124,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     }
 
     /// <summary>
-    /// Whether packets of the tunnel's MTU arrive. A node may suppress the answers to all datagrams, so a loss counts only if a
-    /// small datagram is answered.
+    /// Whether packets as large as the tunnel's MTU reach the node. A missing reply counts as a loss only if a small datagram is
+    /// answered, because some nodes answer no datagrams at all.
     /// </summary>
     private static async Task<bool> FitsAsync(ClusterState state, Node node, CancellationToken cancel)
     {

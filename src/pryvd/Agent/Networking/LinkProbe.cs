@@ -7,13 +7,14 @@ using Pryvd.Network;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>
-/// Measures the tunnel to another node. Its kernel refuses the probes, so they need no privileges here and no daemon there.
+/// Probes the tunnel to another node. The remote kernel rejects each probe, and the rejection serves as the reply. Probing
+/// therefore needs neither privileges on this node nor a daemon on the other node.
 /// </summary>
 internal static class LinkProbe
 {
     private const int HeaderBytes = 28;
 
-    /// <summary>Returns the round trip of a small packet, or null if there was no answer.</summary>
+    /// <summary>Returns the round-trip time of a small packet, or null if there was no reply.</summary>
     public static async Task<TimeSpan?> RoundTripAsync(Ipv4 address, TimeSpan timeout, CancellationToken cancel)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -22,7 +23,7 @@ internal static class LinkProbe
         return isAnswered ? Stopwatch.GetElapsedTime(startedAt) : null;
     }
 
-    /// <summary>Whether a datagram of this size, with its headers, arrives.</summary>
+    /// <summary>Whether a datagram of the given size, including headers, reaches the address.</summary>
     public static async Task<bool> CarriesAsync(Ipv4 address, int bytes, TimeSpan timeout, CancellationToken cancel)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);

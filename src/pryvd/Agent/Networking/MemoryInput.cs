@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>A file in memory from which a command of the guard reads its standard input.</summary>
+/// <summary>An in-memory file that supplies the standard input of a command run by the guard.</summary>
 internal sealed partial class MemoryInput(SafeFileHandle file) : IDisposable
 {
     private const uint CloseOnExec = 1;

@@ -9,13 +9,13 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>Reports this node's public WireGuard key until the node's record has it.</summary>
+/// <summary>Sends this node's public WireGuard key to the leader until the key appears in the cluster state.</summary>
 internal sealed class NetworkKeyReporter(ClusterSession session, LeaderCalls leader)
 {
     private const string Method = "/pryv.internal.v1.Peer/ReportNetworkKey";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Every attempt is a log entry, so a rejected key is not sent again at once.</summary>
+    /// <summary>Delay before a rejected key is sent again, because each attempt adds an entry to the Raft log.</summary>
     private static readonly TimeSpan RejectionBackoff = TimeSpan.FromSeconds(30);
 
     /// <summary>Empty until the node has loaded its key.</summary>
@@ -63,7 +63,7 @@ internal sealed class NetworkKeyReporter(ClusterSession session, LeaderCalls lea
         }
         catch (RpcException)
         {
-            // There is no leader at the moment. The next run tries again.
+            // There is no leader at the moment. The next periodic attempt sends the key again.
         }
     }
 }

@@ -31,7 +31,7 @@ internal static class NetworkPreflight
 
         try
         {
-            // This fails without the right to change the network, and on a kernel without nftables.
+            // This command fails if the process lacks network administration privileges or the kernel lacks nftables.
             await tools.RunAsync(["nft", "list", "tables"], cancel);
             reply.Routes.Add(ParseRoutes(await tools.RunAsync(["ip", "-j", "-4", "route", "show", "table", "all"], cancel)));
             if (await new Tunnel(tools).FindObstacleAsync(cancel) is { } obstacle)
@@ -78,7 +78,7 @@ internal static class NetworkPreflight
         }
     }
 
-    /// <summary>Returns the routes, without those that an earlier run of the private network left.</summary>
+    /// <summary>Parses the machine's routes. Omits routes left over from an earlier setup of the private network.</summary>
     private static List<string> ParseRoutes(string json)
     {
         using var document = JsonDocument.Parse(json);

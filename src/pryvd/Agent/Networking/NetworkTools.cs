@@ -10,7 +10,7 @@ namespace Pryvd.Agent.Networking;
 internal sealed class NetworkException(string message) : Exception(message);
 
 /// <summary>
-/// Runs ip, wg, nft and the like. The guard starts them, because the daemon lacks the right to change the network.
+/// Runs network tools such as ip, wg and nft. The guard starts them, because the daemon lacks network administration privileges.
 /// </summary>
 /// <param name="folder">A folder that only root can enter.</param>
 internal sealed class NetworkTools(IDriver driver, string folder)
@@ -39,7 +39,7 @@ internal sealed class NetworkTools(IDriver driver, string folder)
     public static string? Find(string program) =>
         SearchPath.Split(':').Select(path => Path.Combine(path, program)).FirstOrDefault(File.Exists);
 
-    /// <summary>Says which programs to install, or returns null if none is missing.</summary>
+    /// <summary>Returns a message that lists the missing programs, or null if all are installed.</summary>
     public static string? DescribeMissing()
     {
         var missing = Required.Where(tool => Find(tool.Program) is null).Select(tool => tool.Package).Distinct().ToList();
@@ -68,7 +68,7 @@ internal sealed class NetworkTools(IDriver driver, string folder)
         var program = Find(command[0]) ?? throw new NetworkException($"{command[0]} is not installed");
         try
         {
-            // The input is kept in memory, so that the network also follows the cluster while the disk is full.
+            // Passes the input in memory, so that the network can still be updated while the disk is full.
             using var source = input is null ? null : MemoryInput.Create(input);
             using var output = new MemoryStream();
             using var errors = new MemoryStream();

@@ -17,8 +17,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>
-/// Keeps this node's tunnel, table and names in line with its copy of the state, for one session. When the session ends they
-/// stay as they are, so traffic continues without the daemon. On a node whose network was never on, this class only waits.
+/// Keeps this node's WireGuard tunnel, nftables table and host names in sync with the cluster state. They stay in place when the
+/// daemon stops, so traffic continues. Does nothing if the private network has never been enabled.
 /// </summary>
 internal sealed partial class NodeNetwork : IDisposable
 {
@@ -30,10 +30,13 @@ internal sealed partial class NodeNetwork : IDisposable
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The pause after each pass, which lets the changes of a busy cluster accumulate.</summary>
+    /// <summary>Delay between network updates, so that the changes in a busy cluster are applied in batches.</summary>
     private static readonly TimeSpan PassInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>How long the ports of a removed assignment stay closed, in addition to its grace period.</summary>
+    /// <summary>
+    /// How long the firewall still protects an instance's ports after its assignment is removed, in addition to the instance's
+    /// grace period.
+    /// </summary>
     private static readonly TimeSpan DepartureMargin = TimeSpan.FromSeconds(10);
 
     private readonly ClusterSession _session;
@@ -57,7 +60,7 @@ internal sealed partial class NodeNetwork : IDisposable
     /// <summary>Completed while the network is set up.</summary>
     private TaskCompletionSource _on = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The table closes the ports of all assignments up to this log index.</summary>
+    /// <summary>The firewall protects the ports of all assignments up to this Raft log index.</summary>
     private long _protectedIndex;
     private long _verifiedAt;
     private long _lookedUpAt;
@@ -96,7 +99,9 @@ internal sealed partial class NodeNetwork : IDisposable
 
     private ClusterState State => _session.Store.Read().State;
 
-    /// <summary>Removes everything that the network has set up on the machine, including the node's key.</summary>
+    /// <summary>
+    /// Removes the private network's entire configuration from the machine, including the node's WireGuard key.
+    /// </summary>
     /// <exception cref="NetworkException">A program failed.</exception>
     public static async Task RemoveAsync(NetworkTools tools, CancellationToken cancel)
     {
@@ -136,8 +141,11 @@ internal sealed partial class NodeNetwork : IDisposable
         await all;
     }
 
-    /// <summary>Waits until the ports of an instance are closed, and gives a container the names that exist so far.</summary>
-    /// <exception cref="DriverException">The instance has ports that would be open to everybody.</exception>
+    /// <summary>
+    /// Prepares an instance's start: waits until the firewall protects its ports, and adds the known host names to a container's
+    /// request.
+    /// </summary>
+    /// <exception cref="DriverException">The instance's ports would be unprotected.</exception>
     public async Task<StartRequest> PrepareAsync(StartRequest request, CancellationToken cancel)
     {
         var view = _session.Store.Read();
@@ -209,7 +217,8 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Waits briefly for the latest state. The table in the kernel may be newer than the state that a restarted daemon loads.
+    /// Waits briefly for the latest cluster state. After a daemon restart, the nftables table in the kernel may be newer than the
+    /// locally stored state.
     /// </summary>
     private async Task CatchUpAsync(Task ended)
     {
@@ -247,7 +256,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private Task WatchLinksAsync(CancellationToken cancel) =>
         State is { Cluster.Network: not null } state ? _links.WatchAsync(state, cancel) : Task.CompletedTask;
 
-    /// <summary>Makes one pass, and waits for a reason to make the next one.</summary>
+    /// <summary>Updates the network once, and then waits until another update is needed.</summary>
     private async Task FollowAsync(CancellationToken cancel)
     {
         var changed = _session.Store.WorkloadChanged;
@@ -281,7 +290,7 @@ internal sealed partial class NodeNetwork : IDisposable
         var state = view.State;
         if (state.Nodes.Find(Self) is not { } node)
         {
-            // The node is still catching up, so its state does not say whether the network is on.
+            // The node is still catching up with the cluster, so it is not yet known whether the private network is enabled.
             return;
         }
 
@@ -309,7 +318,9 @@ internal sealed partial class NodeNetwork : IDisposable
         WriteNames(state);
     }
 
-    /// <summary>Writes the names if they have changed, or if another program has written the machine's hosts file.</summary>
+    /// <summary>
+    /// Writes the private network's host names if they have changed, or if another program has modified the machine's hosts file.
+    /// </summary>
     private void WriteNames(ClusterState state)
     {
         var isCurrent =
@@ -351,7 +362,7 @@ internal sealed partial class NodeNetwork : IDisposable
 
         if (_plan is { } plan)
         {
-            // Without the table, open connections would send their data towards the default gateway.
+            // Resets open connections first. Without the nftables table, their packets would go to the default gateway.
             await _firewall.ResetAsync(plan with { Services = new Dictionary<Service, Targets>() }, _containers.Pids, cancel);
         }
 
@@ -359,7 +370,10 @@ internal sealed partial class NodeNetwork : IDisposable
         await RemoveAsync(_tools, cancel);
     }
 
-    /// <summary>Discards the plan in effect if another program has removed the table or an interface.</summary>
+    /// <summary>
+    /// Checks that the nftables table and the interfaces still exist. If another program has removed them, forgets the applied
+    /// plan so that it is applied again.
+    /// </summary>
     private async Task VerifyAsync(CancellationToken cancel)
     {
         if (_plan is null || Clock.GetElapsedTime(_verifiedAt) < VerifyInterval)
@@ -383,7 +397,7 @@ internal sealed partial class NodeNetwork : IDisposable
             await BeginAsync(plan, cancel);
         }
 
-        // The table comes first, so that ports are closed even if the tunnel cannot be set up.
+        // Loads the firewall rules first, so that ports are protected even if the tunnel cannot be set up.
         await _firewall.LoadAsync(current, plan, cancel);
         Volatile.Write(ref _protectedIndex, index.Value);
         if (current is null)
@@ -409,7 +423,10 @@ internal sealed partial class NodeNetwork : IDisposable
         _lookedUpAt = isLookupDue ? Clock.GetTimestamp() : _lookedUpAt;
     }
 
-    /// <summary>Records that the machine has something to remove later, and removes what an earlier range has left.</summary>
+    /// <summary>
+    /// Records that the machine has network settings that need cleanup later. Also removes the settings of a previous address
+    /// range.
+    /// </summary>
     private async Task BeginAsync(NetworkPlan plan, CancellationToken cancel)
     {
         if (NetworkTools.DescribeMissing() is { } missing)

@@ -13,7 +13,10 @@ internal sealed class Tunnel(NetworkTools tools)
 {
     private const string UserspaceProgram = "wireguard-go";
 
-    /// <summary>Both ends of the mirror have this address and no ARP, so each accepts the frames of the other.</summary>
+    /// <summary>
+    /// MAC address for both ends of the mirror interface pair. ARP is disabled, and the shared address lets each end accept the
+    /// other's frames.
+    /// </summary>
     private const string MirrorMac = "02:70:72:79:76:64";
 
     private const int PeersPerCommand = 100;
@@ -47,7 +50,7 @@ internal sealed class Tunnel(NetworkTools tools)
         return (await tools.RunAsync(["wg", "pubkey"], cancel, await File.ReadAllTextAsync(KeyPath, cancel))).Trim();
     }
 
-    /// <summary>Returns why this machine cannot have a WireGuard interface, or null if it can.</summary>
+    /// <summary>Returns the reason why a WireGuard interface cannot be created on this machine, or null if it can.</summary>
     public async Task<string?> FindObstacleAsync(CancellationToken cancel)
     {
         const string trial = "pryvd9";
@@ -94,7 +97,9 @@ internal sealed class Tunnel(NetworkTools tools)
         }
     }
 
-    /// <summary>Whether the interface exists with another address, from an earlier range or an earlier cluster.</summary>
+    /// <summary>
+    /// Whether the interface already exists with a different address, left over from a previous address range or cluster.
+    /// </summary>
     public async Task<bool> HasOtherAddressAsync(Ipv4 address, CancellationToken cancel)
     {
         var (output, _) = await tools.TryAsync(["ip", "-4", "-o", "address", "show", "dev", Ruleset.Tunnel], cancel);
@@ -130,7 +135,9 @@ internal sealed class Tunnel(NetworkTools tools)
         }
     }
 
-    /// <summary>Returns the time of the last handshake with each peer that had one, by key.</summary>
+    /// <summary>
+    /// Returns the time of the last WireGuard handshake with each peer, by public key. Peers without a handshake are omitted.
+    /// </summary>
     public async Task<Dictionary<string, DateTimeOffset>> ReadHandshakesAsync(CancellationToken cancel)
     {
         var (output, _) = await tools.TryAsync(["wg", "show", Ruleset.Tunnel, "latest-handshakes"], cancel);
@@ -181,8 +188,8 @@ internal sealed class Tunnel(NetworkTools tools)
         var program = NetworkTools.Find(UserspaceProgram)
             ?? throw new NetworkException($"the kernel has no WireGuard ({error}); install the package {UserspaceProgram}");
 
-        // The program must outlive this command and the guard. It therefore gets a session of its own, and loses the variable by
-        // which the guard finds the processes of its commands.
+        // Starts the program detached, because it must outlive this command and the guard. setsid creates a new Unix session, and
+        // env -i removes the variable that the guard uses to find a command's processes.
         await tools.RunAsync(["setsid", "--wait", "env", "-i", program, Ruleset.Tunnel], cancel);
     }
 

@@ -12,7 +12,10 @@ internal static class UdpExchange
     private const string Heard = "heard";
     private const int MaxRounds = 60;
 
-    /// <summary>The rounds that a node continues after it has finished, so that its peers learn that it has heard them.</summary>
+    /// <summary>
+    /// Number of extra times that a node sends its datagrams after finishing, so that its peers learn that their datagrams
+    /// arrived.
+    /// </summary>
     private const int FinalRounds = 3;
 
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(100);
@@ -31,7 +34,8 @@ internal static class UdpExchange
         using var socket = new Socket(SocketType.Dgram, ProtocolType.Udp);
         socket.Bind(new IPEndPoint(socket.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, port));
 
-        // For each peer that this node has heard: whether the peer has heard this node, too.
+        // Contains each peer whose datagram has arrived. The value is true if that peer has also received a datagram from this
+        // node.
         var heard = new Dictionary<string, bool>(StringComparer.Ordinal);
         var buffer = new byte[ushort.MaxValue];
         for (int round = 0, finished = 0; round < MaxRounds && finished < FinalRounds; round++)
@@ -65,7 +69,7 @@ internal static class UdpExchange
         }
         catch (SocketException)
         {
-            // A local firewall refused the datagram, or there is no route. The peer reports that it has heard nothing.
+            // A local firewall rejected the datagram, or there is no route. The peer will report that it received nothing.
         }
     }
 }

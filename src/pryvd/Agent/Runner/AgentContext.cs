@@ -56,7 +56,7 @@ internal sealed record AgentContext
 
     public required HookRunner Hooks { get; init; }
 
-    /// <summary>The results of the job tasks that this node has executed.</summary>
+    /// <summary>The results of the job steps that this node has executed.</summary>
     public required WorkJournal Work { get; init; }
 
     /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>

@@ -57,7 +57,7 @@ internal sealed class AgentRunner(
 
     public AgentContext Context => context;
 
-    /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
+    /// <summary>Runs the agent's event loop until the cluster session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync()
     {
         _ = context.Session.Ended.ContinueWith(_ => _stop.Cancel(), TaskScheduler.Default);
@@ -211,7 +211,8 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>
-    /// Detects the reply to the first report that announces the daemon's stop. That report requests the extended leases.
+    /// Watches for the leader's reply to the report that announces a planned daemon stop. The first such report requests the
+    /// extended leases.
     /// </summary>
     private void TrackStopReport(IReadOnlyList<AgentEffect> effects, List<AgentEvent> events)
     {
@@ -265,7 +266,8 @@ internal sealed class AgentRunner(
                 continue;
             }
 
-            // Turning the private network on changes the address, and the restarts that follow must use the new one.
+            // Checks for an address change first. Enabling the private network changes the node's address, and the resulting
+            // restarts must use the new address.
             await PostAddressIfChangedAsync();
             var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with
             {

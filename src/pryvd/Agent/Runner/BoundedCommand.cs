@@ -181,7 +181,7 @@ internal sealed record BoundedCommand(
             }
             catch (Exception end) when (end is IOException or OperationCanceledException)
             {
-                // One end of the copy was closed. Disposing both streams notifies the other end.
+                // The input or the output stream was closed. Disposing both streams passes the closure on to the other side.
             }
         }
     }

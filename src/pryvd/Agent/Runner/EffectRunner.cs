@@ -293,7 +293,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The cluster session is ending. The next session reads the process list from the driver again.
+            // The agent is stopping. It reads the driver's process list again at its next start.
         }
         catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !_stop.IsCancellationRequested)
         {
@@ -477,7 +477,9 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Many images declare a volume for temporary files or logs, which is not data that a program depends on.</summary>
+    /// <summary>
+    /// Whether a volume declared by an image holds persistent data. Volumes for temporary files or logs do not count.
+    /// </summary>
     private static bool HoldsData(string volume) =>
         !Array.Exists(ScratchVolumes, scratch => $"{volume}/".StartsWith(scratch, StringComparison.Ordinal));
 
@@ -554,7 +556,9 @@ internal sealed class EffectRunner : IAsyncDisposable
         return completed;
     }
 
-    /// <summary>Whether the agent core manages a process. Those of jobs and of exec sessions have other owners.</summary>
+    /// <summary>
+    /// Whether the agent core manages a process. Processes started for jobs or exec sessions are managed elsewhere.
+    /// </summary>
     public static bool IsOfInstance(DriverInstance run) => !JobWork.IsRun(run.Instance) && !ShellContainer.Is(run.Instance);
 
     /// <summary>Sends the driver's process list to the agent core.</summary>

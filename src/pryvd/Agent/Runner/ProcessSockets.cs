@@ -4,8 +4,8 @@ using Pryvd.Agent.Core;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Reads the TCP sockets in the network of a process. A connection attempt would not tell whether a container listens, because
-/// the engine's proxy accepts connections to a published port in any case.
+/// Reads the TCP sockets in a process's network namespace. A test connection cannot show whether a container is listening,
+/// because the container engine's proxy always accepts connections to a published port.
 /// </summary>
 internal static class ProcessSockets
 {
@@ -26,7 +26,9 @@ internal static class ProcessSockets
         }
     }
 
-    /// <summary>The result for a process that cannot be inspected. Its health checks alone then decide.</summary>
+    /// <summary>
+    /// The result for a process whose sockets cannot be read. Only its health checks then determine whether it is ready.
+    /// </summary>
     public static AgentEvent.SocketsRead Unknown(AgentEffect.ReadSockets request) =>
         new(request.Run.Instance, request.Run.Run, request.Ports, []);
 

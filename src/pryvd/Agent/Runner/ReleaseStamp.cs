@@ -6,16 +6,19 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Records in a home's marker which version has run with the data. The marker travels with every copy, so after a restore it
-/// shows whether the data still needs the 'release' hook.
+/// Records in the data folder's marker file which component version has run on the data. The marker is copied with the data, so
+/// after a restore it shows whether the 'release' hook must run again.
 /// </summary>
 internal static class ReleaseStamp
 {
-    /// <summary>Whether the data has already been used by the version that the hook would prepare it for.</summary>
+    /// <summary>Whether the hook's component version has already run on this data, which makes the hook unnecessary.</summary>
     public static bool IsCurrent(AgentPaths paths, Assignment hook) =>
         hook.Spec.KeepsData && HomeMarker.TryRead(paths.Home(hook.Instance))?.Released == StampOf(hook);
 
-    /// <summary>Called when the process that has the hook starts, which it does only after the hook has succeeded.</summary>
+    /// <summary>
+    /// Records the version in the marker file. Called when the process that defines the 'release' hook starts, which happens only
+    /// after the hook has succeeded.
+    /// </summary>
     /// <exception cref="IOException">The marker could not be written.</exception>
     public static void Write(AgentPaths paths, Assignment owner)
     {

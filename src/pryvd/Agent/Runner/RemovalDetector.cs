@@ -10,9 +10,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Detects that this node was removed from the cluster, which may then run the node's instances elsewhere (S7). A rejected or
-/// unanswered request is not proof of removal, so a partitioned node keeps running, as does a node in contact with a leader.
-/// Removal is confirmed only when a peer finds it in the latest cluster state, which requires a quorum to read.
+/// Detects that this node was removed from the cluster, which may then run the node's instances elsewhere. A peer must confirm
+/// the removal by reading the latest cluster state with a quorum. A rejected or unanswered request is not proof, so a partitioned
+/// node keeps running. A node that is in contact with a leader also keeps running.
 /// </summary>
 internal sealed class RemovalDetector
 {

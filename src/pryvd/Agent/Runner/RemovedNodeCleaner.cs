@@ -35,7 +35,8 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
 
         if (here.Exists(home => !counted.Contains(home.ToString())))
         {
-            // The instance may have just started elsewhere from an old backup, so the local data may still be needed.
+            // Restarts the retention period. The instance may have just started elsewhere from an old backup, so the local data
+            // may still be needed.
             hours = 0;
             Write(hours, counted.Union(here.Select(home => home.ToString())));
         }

@@ -241,8 +241,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Advances the marker's cleanup position past the removed users whose data has already been deleted. Stops at the first user
-    /// whose data a job still retains in this instance. Called when <see cref="FindInHome"/> finds no users.
+    /// Advances the cleanup position in the marker file past removed users whose data is already deleted. Stops at the first user
+    /// whose data is still retained for a job. Called when <see cref="FindInHome"/> finds no users.
     /// </summary>
     /// <param name="position">The value of <see cref="CurrentPosition"/> from before that call.</param>
     /// <param name="mayHaveNewUsers">Whether users may have been added.</param>

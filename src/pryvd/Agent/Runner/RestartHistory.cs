@@ -125,8 +125,8 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     }
 
     /// <summary>
-    /// Returns the entries to save, or null if nothing has changed. The saving thread also saves the exits that other threads
-    /// record in the meantime.
+    /// Returns the entries to save, or null if nothing has changed. One thread saves for all, including exits that other threads
+    /// record during the save.
     /// </summary>
     private List<Entry>? TakeChanges()
     {

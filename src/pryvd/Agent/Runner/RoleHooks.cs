@@ -25,8 +25,7 @@ internal static class RoleHooks
         (await hooks.RunAsync(assignment, HookNames.Follow, Stopped, readsOutput: false, cancel)).Error;
 
     /// <summary>
-    /// Promotes a running replica, or points the replica to a new primary. The lease is enforced before the replica accepts
-    /// writes (invariant 7).
+    /// Promotes a running replica, or points the replica to a new primary. The lease is set before the replica accepts writes.
     /// </summary>
     /// <returns>An error, or null.</returns>
     public static async Task<string?> ChangeAsync(

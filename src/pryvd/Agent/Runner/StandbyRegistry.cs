@@ -42,7 +42,7 @@ internal sealed class StandbyRegistry
     public Task<string> RequestLastRound(InstanceId instance) =>
         _lastRounds.GetOrAdd(instance, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
-    /// <summary>Removes and returns the pending request; null if there is none.</summary>
+    /// <summary>Removes and returns the pending request for a final standby refresh. Returns null if there is none.</summary>
     public TaskCompletionSource<string>? TakeLastRoundRequest(InstanceId instance) =>
         _lastRounds.TryRemove(instance, out var request) ? request : null;
 

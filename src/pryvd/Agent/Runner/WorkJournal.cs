@@ -7,7 +7,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Records the work that this node has started for jobs, as one value in local.db, so that a restarted daemon does not repeat it.
+/// Records the job steps that this node has started, so that a restarted daemon does not repeat them. Stored as one value in
+/// local.db.
 /// </summary>
 internal sealed partial class WorkJournal(LocalStore store)
 {
@@ -17,12 +18,12 @@ internal sealed partial class WorkJournal(LocalStore store)
     private readonly Lock _gate = new();
     private List<StartedWork> _all = Read(store);
 
-    /// <summary>A work item that this node has started for a job.</summary>
+    /// <summary>A job step that this node has started.</summary>
     /// <param name="Boot">Boot id of the machine.</param>
     public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail);
 
     /// <summary>
-    /// Ids of the work items that jobs currently require from this node. Their entries are never dropped, so that the work is not
+    /// Ids of the job steps that are currently assigned to this node. Their entries are never dropped, so that the steps are not
     /// repeated.
     /// </summary>
     public IReadOnlySet<string> Wanted { get; set; } = new HashSet<string>(StringComparer.Ordinal);
@@ -34,7 +35,7 @@ internal sealed partial class WorkJournal(LocalStore store)
 
     public StartedWork? Find(string id) => All.FirstOrDefault(work => work.Id == id);
 
-    /// <summary>Returns the status of the work that the leader is waiting for.</summary>
+    /// <summary>Returns the status of the job steps that the leader is waiting for.</summary>
     public IEnumerable<WorkResult> ResultsFor(ClusterState state, NodeId self) =>
         JobWork
             .For(state, self)

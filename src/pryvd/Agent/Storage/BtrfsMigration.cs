@@ -22,21 +22,24 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 {
     public const string SystemFstab = "/etc/fstab";
 
-    /// <summary>Space for the metadata of Btrfs, and on the outer disk for the node's log and state.</summary>
+    /// <summary>Space reserved for Btrfs metadata, and on the underlying disk for the node's log and state.</summary>
     private const long SpareBytes = 256L << 20;
 
     private const int MaxNamedProcesses = 5;
     private const int MaxErrorLength = 500;
 
     /// <summary>
-    /// nodatacow writes in place between snapshots, which databases need. The systemd options keep pryvd from starting without
-    /// its homes, while the rest of the machine boots.
+    /// Mount options. nodatacow overwrites files in place between snapshots, which databases need. If the mount fails, the
+    /// systemd options keep pryvd from starting but let the machine boot.
     /// </summary>
     private const string Options =
         "noatime,nodatacow,user_subvol_rm_allowed,nofail,x-systemd.required-by=pryvd.service,x-systemd.before=pryvd.service,"
         + "x-systemd.before=pryvd-guard.service";
 
-    /// <summary>Discards would give the image's reserved space back to the outer disk.</summary>
+    /// <summary>
+    /// Mount options for an image file. Discards are disabled, because they would release the image's reserved space on the
+    /// underlying disk.
+    /// </summary>
     private const string ImageOptions = "loop,nodiscard,X-fstrim.notrim";
 
     private readonly string _uuid = new Guid(RandomNumberGenerator.GetBytes(16)).ToString();
@@ -45,7 +48,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
     public Action<string> ReportProgress { get; init; } = _ => { };
 
-    /// <summary>The disk or image file that gets the file system.</summary>
+    /// <summary>The disk or image file on which the file system is created.</summary>
     public string Storage => device ?? $"{paths.Homes}.img";
 
     private string NewMount => $"{paths.Homes}.btrfs";
@@ -105,7 +108,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
         catch
         {
-            // The new file system is kept if it is mounted, or if the previous folder is not back in its place.
+            // Removes the new file system only if it is not mounted and the previous folder is back in its original place.
             if (!Directory.Exists(PreviousHomes) && MountTable.Read().FindIn(NewMount) is null)
             {
                 Discard();
@@ -187,7 +190,10 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         );
     }
 
-    /// <summary>An image gets all its blocks now, so that a full outer disk cannot fail its writes later.</summary>
+    /// <summary>
+    /// Creates the file system. An image file is fully preallocated, so that its writes cannot fail when the underlying disk
+    /// fills up.
+    /// </summary>
     private void Format()
     {
         ReportProgress($"Creating a Btrfs file system on {Storage}.");
@@ -268,7 +274,9 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         RequireUnused();
     }
 
-    /// <summary>A retention record names the inode of its folder, and the copy has another one.</summary>
+    /// <summary>
+    /// Copies a folder's retention record and updates the inode number in it, because the copied folder has a different inode.
+    /// </summary>
     private void CopyRetentionRecord(string folder)
     {
         var (original, copy) = ($"{paths.Homes}/{folder}", $"{NewMount}/{folder}");
@@ -279,8 +287,8 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
     }
 
     /// <summary>
-    /// The previous folder is renamed before fstab is changed. After a crash, instances therefore find either their data or no
-    /// data, and never write to a folder that the next boot would hide.
+    /// Replaces the previous folder with the new mount. The folder is renamed before fstab is changed. After a crash, instances
+    /// therefore never write to a folder that the mount would hide at the next boot.
     /// </summary>
     private void Switch()
     {

@@ -9,7 +9,9 @@ internal static class FolderUsers
     private const int RootField = 3;
     private const int MountPointField = 4;
 
-    /// <summary>Returns the pid and name of each process that works in the folder or was started for a folder in it.</summary>
+    /// <summary>
+    /// Returns the pid and name of each process that runs in the folder or was started for one of its subfolders.
+    /// </summary>
     /// <param name="folder">A path without symbolic links.</param>
     public static IEnumerable<string> Find(string folder) =>
         Directory
@@ -38,7 +40,7 @@ internal static class FolderUsers
 
     private static string? TargetOf(string link) => new FileInfo(link).LinkTarget;
 
-    /// <summary>Whether a line of mountinfo is a bind mount of something in the folder, as a container has.</summary>
+    /// <summary>Whether a mountinfo line describes a bind mount of a path in the folder, such as a container's mount.</summary>
     private static bool IsMountOf(string[] fields, string process, string folder)
     {
         var name = $"/{Path.GetFileName(folder)}/";

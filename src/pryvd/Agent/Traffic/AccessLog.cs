@@ -35,8 +35,7 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
     {
         if (_file is null && !Open(path) && (Position.Inode == 0 || !Open(path + ".1")))
         {
-            // The previously read file exists under neither its original name nor its rotated name, so start reading the new
-            // file.
+            // Starts reading the new log file, because the previous file no longer exists under its original or its rotated name.
             Position = default;
             if (!Open(path))
             {

@@ -12,8 +12,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Monitors the certificates that this node's proxies serve, regardless of who issues them. Each proxy is probed periodically for
-/// the host names of routes, so that operators are alerted to a certificate that is not being renewed.
+/// Monitors the TLS certificates that this node's proxies serve, regardless of the issuer. Periodically probes each proxy for
+/// every routed host name, so that operators are alerted if a certificate is not renewed.
 /// </summary>
 internal sealed class ServedCertificates
 {

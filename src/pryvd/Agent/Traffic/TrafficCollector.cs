@@ -10,7 +10,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>Reads the access logs of this node's proxies during a session. The read positions survive daemon restarts.</summary>
+/// <summary>Reads the access logs of this node's proxies. The read positions survive daemon restarts.</summary>
 internal sealed partial class TrafficCollector(AgentContext context, LocalStore local, TrafficStats stats)
 {
     private const string Key = "traffic";

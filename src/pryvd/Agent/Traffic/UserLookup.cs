@@ -9,8 +9,9 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Tells the proxies on this node which instance has the user of a host name, from the node's own state. The protocol is that of
-/// nginx's auth_request: <c>GET /HOST</c> on a Unix socket gets 204 with the header <c>Home</c>, or 403 for an unknown user.
+/// Maps a host name to the instance that stores that user's data, for the proxies on this node. Reads the local cluster state.
+/// Uses nginx's auth_request protocol on a Unix socket: <c>GET /HOST</c> returns 204 with the header <c>Home</c>, or 403 for an
+/// unknown user.
 /// </summary>
 internal sealed class UserLookup(ClusterSession session, string path)
 {
@@ -26,11 +27,16 @@ internal sealed class UserLookup(ClusterSession session, string path)
     private int _connections;
     private volatile Patterns? _patterns;
 
-    /// <summary>Opens the socket once a component has a route for each user, and serves until the task completes.</summary>
+    /// <summary>
+    /// Opens the lookup socket as soon as a component has per-user routes. Serves lookups until the given task completes.
+    /// </summary>
     public PeriodicTask Periodic(Task ended) =>
         new("finding users for proxies", TimeSpan.FromSeconds(1), _ => Owners().Count > 0 ? ServeAsync(ended) : Task.CompletedTask);
 
-    /// <summary>Returns the name by which the reply and the templates know an instance. Its replicas share the name.</summary>
+    /// <summary>
+    /// Returns the name that identifies an instance in lookup replies and templates. All replicas of an instance have the same
+    /// name.
+    /// </summary>
     public static string NameOf(InstanceId instance) => $"{instance.Component}-{instance.First.Suffix}";
 
     private async Task ServeAsync(Task ended)
@@ -96,7 +102,7 @@ internal sealed class UserLookup(ClusterSession session, string path)
         ).FirstOrDefault(home => home is not null);
     }
 
-    /// <summary>Returns the components that have a route for each user, by the wildcard form of the route.</summary>
+    /// <summary>Returns the components that have per-user routes, keyed by the route's wildcard host name.</summary>
     private ILookup<string, string> Owners()
     {
         var components = session.Store.Read().State.Running.Components;

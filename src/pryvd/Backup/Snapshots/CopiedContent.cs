@@ -109,8 +109,8 @@ internal sealed class CopiedContent
             {
                 RandomAccess.Write(to, block, at);
 
-                // After a short read, force the block to be copied again. The source was just truncated, and may regrow with
-                // zeros where the destination still contains old data.
+                // After a short read, marks the block to be copied again. The source file was just truncated. If it regrows with
+                // zeros, the destination would otherwise keep its old data there.
                 _blockHashes[number] = block.Length < size ? Unknown : hash;
             }
         }

@@ -48,8 +48,8 @@ internal sealed class SnapshotBackup(
         return (null, "files that had been unchanged for a long time were modified during the backup");
     }
 
-    /// <summary>Backs up a Btrfs snapshot, which takes neither time nor space.</summary>
-    /// <returns>Null if there is no such snapshot.</returns>
+    /// <summary>Backs up from a Btrfs snapshot, which is created instantly and needs no extra space.</summary>
+    /// <returns>Null if no Btrfs snapshot is available.</returns>
     private async Task<(string? Saved, string Why)?> TrySubvolumeAsync(CancellationToken cancel)
     {
         if (!Subvolumes.CanSnapshot(home))
@@ -68,8 +68,8 @@ internal sealed class SnapshotBackup(
                 return null;
             }
 
-            // The snapshot has the inodes and change times of the home, so restic's own comparison finds the changed files. The
-            // record describes a backup of copied files, which will no longer be the latest.
+            // Deletes the record of the last backup, which applies only to backups made from copied files. A Btrfs snapshot
+            // preserves inodes and change times, so restic detects the changed files by itself.
             if (File.Exists(task.Before))
             {
                 DurableFile.Delete(task.Before);

@@ -7,8 +7,8 @@ using Pryvd.Snapshots;
 namespace Pryvd.Backup.Snapshots;
 
 /// <summary>
-/// Repeatedly synchronizes a copy with a source folder. Files that have been unchanged for a long time are hard-linked, so the
-/// time and space needed depend only on recent writes. Changes are detected by ctime.
+/// Keeps a destination folder in sync with a source folder, in repeated passes. Files that have been unchanged for a long time
+/// are hard-linked, so the time and space needed depend only on recent writes. Changes are detected by ctime.
 /// </summary>
 /// <param name="source">The folder that the instance writes to.</param>
 /// <param name="copy">An empty private folder, preferably on the same file system.</param>
@@ -41,7 +41,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     // Copied files by device and inode, so that hard links in the source become hard links in the copy.
     private readonly Dictionary<(uint Device, ulong Inode), (string Path, CopyEntry Known)> _byInode = [];
 
-    // Time of the last disk flush. For a file last changed before this time, any further write is guaranteed to update the ctime.
+    // Time of the last disk flush. If a file was last changed before this time, its next write is guaranteed to update its ctime.
     private long _flushed;
     private long _freeBytes;
 
@@ -163,7 +163,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
         public bool IsFolder => Children != Nothing;
 
-        /// <summary>Null if the entry is a hard link to the source.</summary>
+        /// <summary>The block hashes of the copied file. Null if the file is hard-linked instead of copied.</summary>
         public CopiedContent? Content { get; init; }
 
         /// <summary>The inode of the copied file, if there is <see cref="Content"/>.</summary>
@@ -283,7 +283,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             Remove(to, known, name);
             if ((!stat.IsFile || (!wasThere && tree.IsCold(stat) && stat.Changed < tree._readAt)) && from.TryLink(name, to, name))
             {
-                // The source may have been replaced in the meantime, so check the linked file again.
+                // Checks the hard-linked file again, because the source file may have been replaced in the meantime.
                 if (to.Stat(name) is { } linked && (!linked.IsFile || tree.IsCold(linked)))
                 {
                     known.Children[name] = new CopyEntry { Stat = linked };
@@ -340,7 +340,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 return inode;
             }
 
-            // The first file is still open, so its inode cannot be reused.
+            // Removes the file in order to create it again with a different inode. The old inode cannot be reused, because the
+            // file is still open.
             to.Remove(name, isFolder: false);
             using var second = to.Write(name, isNew: true);
             return DiskFolder.StatHandle(second).Inode;

@@ -9,8 +9,9 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// A compose project that is about to be applied, and the checks that protect its data. The project's record is a variable of
-/// the component. It therefore outlives a deleted component as the data does, and a rollback does not change it.
+/// A compose project that is about to be applied, with the checks that protect its data. The project's record is stored in a
+/// variable of the component. Like the data, the record therefore survives the deletion of the component and is not changed by a
+/// rollback.
 /// </summary>
 internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
 {
@@ -38,7 +39,10 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         }
     }
 
-    /// <summary>Stops unless the user accepts missing data, and asks before another project is replaced.</summary>
+    /// <summary>
+    /// Asks for confirmation before another project is replaced. Fails if services would start without their data, unless the
+    /// user has accepted that.
+    /// </summary>
     /// <exception cref="CliException">Services would not see their data, or the user declined.</exception>
     public async Task ConfirmAsync(Call call, bool yes, bool withoutData)
     {

@@ -13,7 +13,7 @@ namespace Pryvd.Cli.Client;
 /// <param name="previous">The version to roll back to, or null to apply files.</param>
 internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? previous = null)
 {
-    /// <summary>Time that a node needs to report on a change that does not restart the instance.</summary>
+    /// <summary>Time to wait for a node's report after a change that does not restart the instance.</summary>
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
 
     /// <param name="yes">Skips the confirmation.</param>
@@ -126,8 +126,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         );
 
     /// <summary>
-    /// Returns whether checks, files or a part's process count changed. After such a change, instances still appear healthy until
-    /// their nodes report pending checks or a failure.
+    /// Whether the change affects checks, files or a part's process count. Nodes report the effect of such a change with a delay,
+    /// so instances may still appear healthy at first.
     /// </summary>
     private static bool IsReportedLater(ComponentDiff diff) =>
         diff.Change == "changed"

@@ -52,8 +52,8 @@ internal sealed class BackupLocationOptions
             : null;
 
     /// <summary>
-    /// Filters out another cluster's backup if this cluster has a backup with the same name. Clusters that share a repository may
-    /// use the same instance names.
+    /// Omits other clusters' backups if this cluster has a backup with the same name. Clusters that share a repository may use
+    /// the same instance names.
     /// </summary>
     public async Task<IReadOnlyList<StoredBackup>> OwnAsync(Call call, IReadOnlyList<StoredBackup> copies)
     {
@@ -108,7 +108,9 @@ internal sealed class BackupLocationOptions
         );
     }
 
-    /// <summary>Moves the command to a node if the location is a folder on the nodes and this is another machine.</summary>
+    /// <summary>
+    /// Requires the command to run on a node if the backup location is a folder on the nodes and the CLI runs on another machine.
+    /// </summary>
     /// <exception cref="RunOnNodeException">The command must run on a node.</exception>
     public static void RequireLocalAccess(Call call, string location)
     {

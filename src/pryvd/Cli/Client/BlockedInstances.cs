@@ -61,6 +61,9 @@ internal sealed class BlockedInstances(Call call)
     private static bool WaitsForLeader(Instance instance, Component component) =>
         instance.Node == "" || instance.State == ComponentFormatter.Unknown || instance.SpecVersion < component.Version;
 
-    /// <summary>Unplaced instances of one component share a key, because they wait for the same reason.</summary>
+    /// <summary>
+    /// Returns the key under which an instance's wait reason is cached. All unplaced instances of a component share a key,
+    /// because they wait for the same reason.
+    /// </summary>
     private static string KeyOf(Instance instance) => instance.Node == "" ? instance.Id.Split('/')[0] : instance.Id;
 }

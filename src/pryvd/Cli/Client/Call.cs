@@ -15,7 +15,9 @@ internal sealed class Call : IDisposable
 
     private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Commands that change the machine that receives them. They never go to another node of a context.</summary>
+    /// <summary>
+    /// Commands that modify the machine that receives them. The CLI never falls back to another node for these commands.
+    /// </summary>
     private static readonly string[] _oneMachineCommands = ["init", "join", "leave", "recover"];
 
     private readonly GlobalOptions _globals;
@@ -39,8 +41,8 @@ internal sealed class Call : IDisposable
     public DaemonEntryPoints? EntryPoints => _globals.EntryPoints;
 
     /// <summary>
-    /// Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this property does not throw for an invalid output
-    /// format, so that error can be reported too.
+    /// Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this property does not throw if the output format is
+    /// invalid, so it is safe to use while reporting an error.
     /// </summary>
     public bool WantsJsonErrors => Text(_globals.Output, "PRYVD_OUTPUT") == "json";
 
@@ -108,7 +110,7 @@ internal sealed class Call : IDisposable
             }
         );
 
-    /// <summary>Makes a call without retries, for answers about this node's current state.</summary>
+    /// <summary>Makes a call without retries. Used to query the connected node's current state.</summary>
     public async Task<T> Once<T>(Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null)
     {
         var remaining = RemainingTimeout(timeout ?? _defaultTimeout);
@@ -152,7 +154,9 @@ internal sealed class Call : IDisposable
     /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
     public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None);
 
-    /// <summary>Makes the next use of <see cref="Daemon"/> choose a node of the context again.</summary>
+    /// <summary>
+    /// Forces a new connection on the next use of <see cref="Daemon"/>. The node is selected again from the CLI context.
+    /// </summary>
     public void ReconnectOnNextUse() => _wantsReconnect = true;
 
     public void Dispose() => _connection?.Dispose();
@@ -202,8 +206,8 @@ internal sealed class Call : IDisposable
     }
 
     /// <summary>
-    /// Connects, then returns the time left for the call. Connecting counts against an explicit timeout but not against the
-    /// default, because ssh can be slow.
+    /// Connects, then returns the time left for the call. The time spent connecting is deducted only from an explicit timeout. It
+    /// is not deducted from the default, because ssh can be slow.
     /// </summary>
     private TimeSpan RemainingTimeout(TimeSpan otherwise)
     {

@@ -56,7 +56,8 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
                     && !(_current is null && _firstReplyDeadline.IsExpired)
                 )
             {
-                // The daemon is restarting or the node is changing its session. The new stream starts with all components again.
+                // The daemon is restarting or the node's role in the cluster is changing. After reconnecting, the stream sends
+                // all components again.
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {

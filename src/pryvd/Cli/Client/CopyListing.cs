@@ -8,7 +8,7 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Lists the data copies on the nodes and the instance backups, for the <c>pryvd data</c> commands.</summary>
+/// <summary>Lists the copies of instance data on the nodes and in backups, for the <c>pryvd data</c> commands.</summary>
 internal sealed class CopyListing(Call call)
 {
     private readonly BackupLocationOptions _location = new();

@@ -14,7 +14,7 @@ namespace Pryvd.Cli.Client;
 /// <param name="jobEnded">Completes when that job ends. Only the job knows which instances must leave.</param>
 internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task jobEnded)
 {
-    /// <summary>The 'home' setting of instances that a drain does not move.</summary>
+    /// <summary>The value of the 'home' setting for instances that stay on their node during a drain.</summary>
     private const string Stays = "wait";
 
     /// <summary>Interval at which the command explains why instances are still on the node.</summary>

@@ -24,8 +24,8 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         new(await VarsAsync(call, component), await VersionsAsync(call, component));
 
     /// <summary>
-    /// Loads the project if a cluster is reachable. Otherwise returns <see cref="None"/>, and warns if a folder might have a
-    /// different name in the cluster.
+    /// Loads the project if a cluster is reachable. Otherwise returns <see cref="None"/>, with a warning if the cluster might use
+    /// different folder names.
     /// </summary>
     public static async Task<ExistingProject> IfReachableAsync(Call call, ImportedProject project)
     {

@@ -5,18 +5,24 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Reports an update that the cluster rolls back: the output of the failed program, and what runs afterwards.</summary>
+/// <summary>
+/// Reports an update that failed and is being rolled back. Shows the failed program's output and the version that runs
+/// afterwards.
+/// </summary>
 /// <param name="versions">The version that the command applied, by component.</param>
 internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> versions)
 {
-    /// <summary>A rollback looks halted until the nodes have replaced the statuses of the failed version.</summary>
+    /// <summary>
+    /// How long a rollback may appear halted before it is reported as halted. At first, the instance statuses still describe the
+    /// failed version.
+    /// </summary>
     private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(15);
 
     /// <summary>Returns the component whose failure caused a rollback, or null if none is rolled back.</summary>
     public Component? FindCause(IReadOnlyDictionary<string, Component> now) =>
         now.Values.Where(IsRolledBack).MaxBy(component => LastOutput.NamedIn(component, component.Update.Reason) is not null);
 
-    /// <summary>Waits for the rollback to end, so that the error says what really runs.</summary>
+    /// <summary>Waits for the rollback to finish, so that the error message names the version that is actually running.</summary>
     public async Task<CliException> ReportAsync(Component cause)
     {
         await LastOutput.ShowFailure(call, cause, cause.Update.Reason);

@@ -89,7 +89,7 @@ internal sealed class HealthyWait(Call call)
         return found;
     }
 
-    /// <summary>Prints the output of the first failing instance that the error names.</summary>
+    /// <summary>Prints the output of the first failing instance mentioned in the error message.</summary>
     private async Task ShowFailure(List<Component> components, string error)
     {
         if (components.Find(component => LastOutput.NamedIn(component, error) is not null) is { } named)
@@ -156,8 +156,8 @@ internal sealed class HealthyWait(Call call)
     }
 
     /// <summary>
-    /// Restarts the default timeout whenever another instance becomes ready, because a rolling update of many instances takes
-    /// long, and while a 'release' hook runs, which has its own timeout. An explicit timeout is not extended.
+    /// Restarts the default timeout each time an instance becomes ready, because a rolling update of many instances is slow. Also
+    /// restarts it while a 'release' hook runs, because the hook has its own timeout. An explicit timeout is not extended.
     /// </summary>
     private void ExtendDeadline(List<Instance> missing)
     {

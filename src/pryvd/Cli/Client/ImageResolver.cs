@@ -5,15 +5,15 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Finds the content of the images that files name, so that all nodes run the same image. An image is built, taken from the local
-/// engine, or taken from the engine of the connected node, which pulls it if necessary.
+/// Resolves the image names in component files to exact images, so that all nodes run the same image. An image is built, read
+/// from the local container engine, or read from the connected node's engine. The node pulls the image if necessary.
 /// </summary>
 internal sealed class ImageResolver(Call call)
 {
     // Long, because a registry may be slow.
     private static readonly TimeSpan _pullTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>Variables with which a user selects an engine other than the machine's own.</summary>
+    /// <summary>Environment variables that select a container engine other than the local default.</summary>
     private static readonly string[] _engineVariables = ["DOCKER_HOST", "DOCKER_CONTEXT", "CONTAINER_HOST", LocalEngine.Variable];
 
     private readonly Dictionary<string, ArtifactContent> _resolved = new(StringComparer.Ordinal);
@@ -49,7 +49,7 @@ internal sealed class ImageResolver(Call call)
         return _resolved[name];
     }
 
-    /// <summary>Builds an image once for all services that have the same recipe.</summary>
+    /// <summary>Builds an image. Services with identical build settings share one build.</summary>
     private async Task BuildAsync(ServiceBuild build)
     {
         var engine = LocalEngine.Find(call)
@@ -76,8 +76,8 @@ internal sealed class ImageResolver(Call call)
     }
 
     /// <summary>
-    /// An image that was built locally takes precedence, because the node may have an older image with its name. A local copy of
-    /// an image from a registry is only the last resort, so that the version of a database does not depend on who deploys.
+    /// Finds an image by name. A locally built image takes precedence, because the node may have an older image with the same
+    /// name. A locally cached registry image is used only as a last resort, so that the version does not depend on who deploys.
     /// </summary>
     private async Task<ArtifactContent> FindAsync(string name)
     {

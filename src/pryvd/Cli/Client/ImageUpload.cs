@@ -8,13 +8,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Sends an image from the local engine to the connected node. Layers that the node has are not sent.</summary>
+/// <summary>
+/// Uploads an image from the local container engine to the connected node. Skips layers that the node already stores.
+/// </summary>
 internal sealed class ImageUpload(Call call, LocalEngine engine)
 {
     private const int BarWidth = 30;
     private const int GzipMagic = 0x1f;
 
-    /// <summary>The node reads or writes a whole image within this time.</summary>
+    /// <summary>Timeout for the node to read or write a whole image.</summary>
     private static readonly TimeSpan _nodeTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>Returns the artifact of the image.</summary>
@@ -36,7 +38,7 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
         var folder = Directory.CreateTempSubdirectory("pryvd-image-");
         try
         {
-            // Some engines use ids of their own, so the cluster may know the image under the id in the archive.
+            // Some container engines assign their own image ids, so the image is also looked up by the id in the saved archive.
             var saved = await engine.SaveAsync(image, Path.Combine(folder.FullName, "image.tar"));
             var found = await FindAsync(saved.Id, saved.Layers.Keys);
             return found.Image ?? await SendLayersAsync(image.Name, saved, found.MissingLayers, folder.FullName);
@@ -60,7 +62,7 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
         var (done, sent) = (0L, 0L);
         foreach (var digest in missing)
         {
-            // The bar counts uncompressed bytes, because the compressed size of the later layers is not known yet.
+            // The progress bar counts uncompressed bytes, because the compressed size of the remaining layers is not known yet.
             var layer = saved.Layers[digest];
             ShowProgress(name, done, total);
             var sha256 = request.Uploads[digest] = await CompressAsync(layer, path);

@@ -72,7 +72,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    /// <summary>Returns the output sources of an instance: its parts, or the instance itself.</summary>
+    /// <summary>Returns the names of an instance's logs: one per part, or the instance's own name if it has no parts.</summary>
     private IReadOnlyList<string> SourcesOf(Instance instance) =>
         instance.Parts.Count == 0 && Part.Length == 0
             ? [instance.Id]
@@ -165,7 +165,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    /// <summary>Reports that one source is unavailable. The other sources continue.</summary>
+    /// <summary>Reports that the log of one instance or part is unavailable. The other logs continue.</summary>
     private void ReportMissing(RpcException failure)
     {
         _isPartial = true;

@@ -33,13 +33,13 @@ internal static class LastOutput
     /// <summary>Prints the output of the instance's most recent process, regardless of how the process exited.</summary>
     public static Task Show(Call call, Instance instance) => Show(call, instance, Sources(instance));
 
-    /// <summary>Returns the instance of the component that a failure's description names first, or null.</summary>
+    /// <summary>Returns the first instance of the component that is mentioned in a failure message, or null.</summary>
     public static Instance? NamedIn(Component component, string failure) =>
         NamesIn(failure)
             .Select(name => component.Instances.FirstOrDefault(instance => instance.Id == name))
             .FirstOrDefault(instance => instance is not null);
 
-    /// <summary>Prints the output of the process that a failure's description names.</summary>
+    /// <summary>Prints the output of the process that is mentioned in a failure message.</summary>
     public static async Task ShowFailure(Call call, Component component, string failure)
     {
         if (NamedIn(component, failure) is not { Node.Length: > 0, State: not ComponentFormatter.Unknown } instance)
@@ -47,8 +47,8 @@ internal static class LastOutput
             return;
         }
 
-        // A hook or a stand-in has its own log, which the description names. A rollback may have started the previous version
-        // already, so the output of the process before it is included.
+        // A hook or a temporary replacement process (stand-in) has its own log, which is named in the failure message. The output
+        // of the preceding process is included, because a rollback may already have restarted the previous version.
         var names = NamesIn(failure).ToList();
         var logs = names.Where(name => name.StartsWith($"{instance.Id}/", StringComparison.Ordinal)).Distinct().ToList();
         var parts = instance.Parts.Where(names.Contains).Select(part => $"{instance.Id}/{part}").ToList();

@@ -9,16 +9,16 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Packs a local folder or file for the nodes. Equal content gives an equal archive, on any machine and at any time.
+/// Packs a local folder or file into an archive for the nodes. The same content always produces the same archive, on any machine.
 /// </summary>
 internal static partial class LocalBundle
 {
-    /// <summary>The size up to which the import of a compose project sends a folder along.</summary>
+    /// <summary>Maximum size of a folder that is uploaded when a compose project is imported.</summary>
     private const long MaxImportedBytes = 2L << 30;
 
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
 
-    /// <summary>The mode of entries on Windows, which has no execute permission.</summary>
+    /// <summary>The file mode for archive entries packed on Windows, which has no execute permission bit.</summary>
     private const UnixFileMode DefaultMode = (UnixFileMode)0b111_101_101;
 
     private static readonly string[] DatabaseFiles =
@@ -34,7 +34,7 @@ internal static partial class LocalBundle
     ];
 
     /// <summary>
-    /// Hashes a bundle and schedules its upload. A missing one is skipped, and the daemon reports it with its line.
+    /// Hashes a bundle and schedules its upload. A missing bundle is skipped, and the daemon reports it with its line number.
     /// </summary>
     public static async Task AddAsync(ComponentFile file, string name, string path, Dictionary<string, string> uploads, CancellationToken stop)
     {
@@ -55,7 +55,7 @@ internal static partial class LocalBundle
             ? Pack(upload[ContentReference.BundlePrefix.Length..])
             : File.OpenRead(upload);
 
-    /// <summary>Summarizes a folder or file. Reading stops at the first obstacle.</summary>
+    /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>
     public static LocalContent Inspect(string path)
     {
         var content = new LocalContent(0);
@@ -141,7 +141,10 @@ internal static partial class LocalBundle
         writer.WriteEntry(entry);
     }
 
-    /// <summary>Lists the entries in a fixed order. Only a link at the top is followed, as it is by a mount.</summary>
+    /// <summary>
+    /// Lists the files and folders in a deterministic order. As with a mount, a symbolic link is followed only if it is the
+    /// top-level path.
+    /// </summary>
     private static IEnumerable<(string Name, FileSystemInfo Entry)> Entries(string path)
     {
         FileSystemInfo top = Directory.Exists(path) ? new DirectoryInfo(Path.TrimEndingDirectorySeparator(path)) : new FileInfo(path);

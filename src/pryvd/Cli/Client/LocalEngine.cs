@@ -8,8 +8,8 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The container engine of the machine on which the command runs. It is used through its own command line, so that the user's
-/// builders, credentials and engine contexts apply.
+/// The container engine on the machine that runs the CLI. pryvd calls the docker or podman command, so that the user's builders,
+/// credentials and engine contexts apply.
 /// </summary>
 /// <param name="program">Path of docker or podman.</param>
 internal sealed class LocalEngine(Call call, string program)

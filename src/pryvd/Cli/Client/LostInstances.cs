@@ -97,8 +97,8 @@ internal sealed class LostInstances(Call call)
     }
 
     /// <summary>
-    /// Returns whether a restore target means a node. That is the case only if the instance has lost its data and such a node
-    /// exists; otherwise the target is a folder, even if a node has the same name.
+    /// Whether the restore target is a node name rather than a folder. It is a node name only if the instance has lost its data
+    /// and a node with that name exists.
     /// </summary>
     public static async Task<bool> IsTargetNode(Call call, string subject, string node)
     {
@@ -138,7 +138,8 @@ internal sealed class LostInstances(Call call)
             : $"Data written since the backup is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
 
     /// <summary>
-    /// Describes how an instance that lost its data could recover instead of starting empty. Returns null if no option is known.
+    /// Describes how to recover an instance's lost data, as an alternative to starting with empty data. Returns null if no option
+    /// is known.
     /// </summary>
     public static async Task<string?> RecoveryOption(Call call, string subject) =>
         await Find(call, subject) is not { } lost

@@ -3,7 +3,9 @@ using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Turns the private network on or off: checks the nodes, shows the consequences, asks, and makes the change.</summary>
+/// <summary>
+/// Enables or disables the private network. First checks the nodes, shows the consequences and asks for confirmation.
+/// </summary>
 internal static class NetworkChange
 {
     private const int MaxListed = 30;

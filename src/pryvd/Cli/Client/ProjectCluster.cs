@@ -18,8 +18,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     : ISuccessor
 {
     /// <summary>
-    /// How long to wait until the leader would place the component on this node. Nodes report their data folders only every few
-    /// seconds.
+    /// Maximum wait for the leader's plan to place the component on this node. The wait is needed because nodes report their data
+    /// folders only every few seconds.
     /// </summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(20);
 
@@ -109,9 +109,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
     private static bool IsFilling(Instance instance) => instance.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal);
 
-    /// <summary>
-    /// Waits until the instance is ready to start and only waits for the project's data to be copied into its data folder.
-    /// </summary>
+    /// <summary>Waits until the instance has everything it needs to start, except for the compose project's data.</summary>
     private async Task UntilReadyAsync()
     {
         Instance? instance = null;
@@ -159,7 +157,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     {
         try
         {
-            // A process without health checks counts as healthy as soon as it runs, but may exit shortly afterwards.
+            // Confirms that the component stays healthy. A process without health checks counts as healthy as soon as it runs,
+            // but may exit shortly afterwards.
             await new HealthyWait(call)
             {
                 RollsBackOnFailure = true,

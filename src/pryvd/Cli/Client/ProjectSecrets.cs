@@ -60,7 +60,9 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
             }),
         ]);
 
-    /// <summary>Deletes secrets that were replaced by a newer value and that no retained version of the component uses.</summary>
+    /// <summary>
+    /// Deletes secrets that have been replaced by a newer value, unless a retained component version still uses them.
+    /// </summary>
     /// <returns>One line for each deleted secret.</returns>
     public async Task<IReadOnlyList<string>> DeleteUnusedAsync(Call call)
     {

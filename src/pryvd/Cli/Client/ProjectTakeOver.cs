@@ -12,8 +12,8 @@ using Pryvd.Operations.Work;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Holds the lock and the progress log while pryvd takes over a compose project on this machine. The operation continues if the
-/// terminal disconnects.
+/// Holds the lock and the progress log while a compose project on this machine is migrated to pryvd. The migration continues if
+/// the terminal disconnects.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class ProjectTakeOver : IDisposable

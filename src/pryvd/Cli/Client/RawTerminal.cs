@@ -15,7 +15,7 @@ internal sealed class RawTerminal : IDisposable
     private const int StandardOutput = 1;
     private const nuint GetSize = 0x5413;
 
-    /// <summary>Terminal types that most machines and images know. Newer terminals are compatible with xterm.</summary>
+    /// <summary>TERM values that most machines and images support. Newer terminals are compatible with xterm.</summary>
     private static readonly string[] CommonTypes =
     [
         "xterm",

@@ -80,7 +80,7 @@ internal sealed class RestartWait(Call call, string name)
             return true;
         }
 
-        // The timeout applies to each instance separately.
+        // Restarts the timeout on each progress step, because it applies to each instance separately.
         _step = detail == _step.Said ? _step : (Deadline.In(call.LongTimeout), detail);
         _failureDeadline =
             state == "halted" || (missing is { Outdated: false } && ComponentFormatter.NeedsOperator(missing))

@@ -6,7 +6,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The instances that would lose their data if a node were removed, because they have no healthy replica on another node (S7).
+/// The instances that would lose their data if a node were removed, because they have no healthy replica on another node.
 /// Components that run on every node are excluded.
 /// </summary>
 internal sealed class StrandedHomes
@@ -30,7 +30,8 @@ internal sealed class StrandedHomes
     public string Warning => HomesWarning + (LastCopies.Length > 0 ? $" {LastCopies}" : "");
 
     /// <summary>
-    /// A warning that lists the node's standbys and other data copies that are an instance's last copy. Empty if there are none.
+    /// A warning that lists the standbys and other folders on this node that are the last copy of an instance's data. Empty if
+    /// there are none.
     /// </summary>
     public string LastCopies { get; private init; } = "";
 

@@ -17,8 +17,8 @@ internal sealed class StuckInstances(TimeProvider clock)
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Grace period for failures that cannot be caused by a slow dependency. Needed only because the status may still describe
-    /// the previous process.
+    /// Shorter grace period for failures that a slow dependency cannot explain. It only covers the time in which the status may
+    /// still describe the previous process.
     /// </summary>
     private static readonly TimeSpan ShortGracePeriod = TimeSpan.FromSeconds(3);
 

@@ -4,7 +4,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Names a time zone as the nodes do, such as Europe/Paris. Windows has names of its own.</summary>
+/// <summary>
+/// Returns time zone names in the IANA format that the nodes use, such as Europe/Paris. Windows uses different names.
+/// </summary>
 internal static class ZoneName
 {
     private const int MaxLength = 128;
@@ -20,7 +22,7 @@ internal static class ZoneName
         return FromWindowsName(zone.Id) ?? ScheduleSpec.Utc;
     }
 
-    // The program runs without .NET's globalization data, which has this table, so it asks the ICU library of Windows.
+    // Converts a Windows time zone name by calling the Windows ICU library, because pryvd runs without .NET's globalization data.
     [SupportedOSPlatform("windows")]
     private static string? FromWindowsName(string name)
     {

@@ -20,7 +20,7 @@ internal static class CommandOnNode
         var (arguments, keyFile) = Arguments(parsed.Tokens);
         var key = keyFile is null ? null : await BoundedText.Secret(keyFile, "key", terminal, call.Stop);
 
-        // With a remote terminal, the command can ask for confirmation and sudo can ask for a password.
+        // Allocates a remote terminal if possible, so that the command can ask for confirmation and sudo can ask for a password.
         var isInteractive = key is null && terminal is { CanPrompt: true, OutIsTerminal: true };
         IEnumerable<string> words =
         [
@@ -63,7 +63,8 @@ internal static class CommandOnNode
     }
 
     /// <summary>
-    /// Returns the arguments for the node. A key file stays on this machine, and its content goes to standard input.
+    /// Returns the command-line arguments to use on the node. A key file is not copied to the node; its content is sent on
+    /// standard input.
     /// </summary>
     private static (List<string> Arguments, string? KeyFile) Arguments(IReadOnlyList<Token> tokens)
     {

@@ -5,10 +5,11 @@ using Pryvd.Cli.Client;
 namespace Pryvd.Cli.Contexts;
 
 /// <summary>
-/// Connects over ssh to a node of a context, preferably one with a quorum, and records the nodes that it lists.
+/// Connects over ssh to a node of a saved cluster connection (context). Prefers a node that has a quorum, and saves the node list
+/// that the node returns.
 /// </summary>
 /// <param name="saved">The address with which the context was added.</param>
-/// <param name="timeout">The time for the whole command, or null to wait as long as ssh does.</param>
+/// <param name="timeout">Timeout for the whole command, or null to wait as long as ssh does.</param>
 internal sealed class ContextConnector(
     Terminal terminal,
     string context,
@@ -17,7 +18,7 @@ internal sealed class ContextConnector(
     CancellationToken stop
 )
 {
-    /// <summary>How long a node may take to answer ssh, and then a status request, before the next node is tried.</summary>
+    /// <summary>Timeout before the next node is tried. Applies to the ssh connection, and again to the status request.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly long _start = terminal.Clock.GetTimestamp();
@@ -31,7 +32,9 @@ internal sealed class ContextConnector(
         }
     }
 
-    /// <summary>Connects to the saved address, for a command that concerns that one machine.</summary>
+    /// <summary>
+    /// Connects to the address with which the context was added. Used by commands that affect that specific machine.
+    /// </summary>
     public Connection ConnectToSaved() => Open(saved, connectTimeout: null);
 
     /// <exception cref="CliException">No node can be reached.</exception>
@@ -43,7 +46,7 @@ internal sealed class ContextConnector(
             return found;
         }
 
-        // This attempt has no limit of its own, because a login through a jump host may prompt the user.
+        // This connection attempt has no timeout of its own, because a login through a jump host may prompt the user.
         var connection = ConnectToSaved();
         if (StatusOf(connection) is not { ClusterId.Length: > 0 } status)
         {
@@ -64,7 +67,10 @@ internal sealed class ContextConnector(
         return connection;
     }
 
-    /// <summary>Returns the first node with a quorum, else the first node of the cluster that answers, else null.</summary>
+    /// <summary>
+    /// Returns a connection to the first node that has a quorum. Falls back to the first node that responds. Returns null if none
+    /// responds.
+    /// </summary>
     private Connection? Search(KnownNodes known, IReadOnlyList<ContextAddress> candidates)
     {
         Connection? best = null;
@@ -140,7 +146,7 @@ internal sealed class ContextConnector(
         }
         catch (RpcException)
         {
-            // If this node is used anyway, the command's own request reports the failure.
+            // Ignores the failure. If the command uses this node anyway, its own request reports the error.
             return null;
         }
     }

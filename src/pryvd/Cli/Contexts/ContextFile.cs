@@ -24,7 +24,9 @@ internal sealed class ContextFile
     /// <summary>The address of each context by name, excluding <see cref="Default"/>.</summary>
     public SortedDictionary<string, string> Addresses { get; }
 
-    /// <summary>What each context has learned about its cluster. Older versions ignore this part of the file.</summary>
+    /// <summary>
+    /// The known nodes of each saved cluster connection (context). Older versions ignore this section of the file.
+    /// </summary>
     public SortedDictionary<string, KnownNodes> Nodes { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The folder that contains the file.</summary>

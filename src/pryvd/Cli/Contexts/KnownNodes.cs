@@ -5,11 +5,11 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>What a context has learned about the nodes of its cluster, so that it works while one of them is down.</summary>
-/// <param name="ClusterId">Empty until a node has answered.</param>
-/// <param name="Last">The address that answered last. It is tried first.</param>
-/// <param name="Logins">The ssh address of each node that the user has named or that has answered, by node name.</param>
-/// <param name="Hosts">The host at which its peers reach each member, by node name.</param>
+/// <summary>The cached node addresses of a cluster, which let the CLI connect while one node is down.</summary>
+/// <param name="ClusterId">Empty until a node has responded.</param>
+/// <param name="Last">The address that responded last. It is tried first.</param>
+/// <param name="Logins">The ssh addresses that the user specified or that have responded, by node name.</param>
+/// <param name="Hosts">The host that each member advertises to its peers, by node name.</param>
 internal sealed record KnownNodes(
     string ClusterId,
     string Last,
@@ -43,7 +43,7 @@ internal sealed record KnownNodes(
         return [.. all.Select(ContextAddress.Parse).OfType<ContextAddress>().Distinct().Take(MaxCandidates)];
     }
 
-    /// <summary>Returns this record with the status that the node at <paramref name="address"/> has reported.</summary>
+    /// <summary>Returns this record updated from the status reply of the node at <paramref name="address"/>.</summary>
     public KnownNodes Learn(ContextAddress address, StatusReply status)
     {
         var learned = this with { ClusterId = status.ClusterId, Logins = Logins.SetItem(status.Node, address.ToString()) };
@@ -60,7 +60,8 @@ internal sealed record KnownNodes(
             select KeyValuePair.Create(member.Name, peer.Host)
         );
 
-        // The status does not name observers, so a login can be recognized as obsolete only in a cluster without them.
+        // Drops the ssh addresses of removed nodes, but only if the cluster has no observers. The status reply does not list
+        // observers, so they would look like removed nodes.
         var removed = learned.Logins.Keys.Where(name => status.Observers == 0 && !hosts.ContainsKey(name));
         return learned with
         {
@@ -86,8 +87,8 @@ internal sealed record KnownNodes(
         Empty.SetItems(json.AsObject().Select(item => KeyValuePair.Create(item.Key, item.Value!.GetValue<string>())));
 
     /// <summary>
-    /// If the user reaches node n1 as n1.example, returns n2.example for node n2. Such a name is more likely than an IP address
-    /// to be reachable from outside and to match the user's ssh configuration.
+    /// Guesses a node's host name from the saved address: if node n1 is n1.example, node n2 is n2.example. Such a name is more
+    /// likely than an IP address to be reachable from outside and to match the user's ssh configuration.
     /// </summary>
     private string? HostLike(ContextAddress saved, string node)
     {

@@ -30,7 +30,7 @@ internal static class SshProcess
         }
     }
 
-    /// <summary>Returns the arguments that limit the time until the server answers. Prompts do not count.</summary>
+    /// <summary>Returns the ssh arguments that set the connection timeout. Time spent at prompts does not count.</summary>
     public static string[] ConnectTimeout(TimeSpan? timeout) =>
         timeout is { } limit ? ["-o", $"ConnectTimeout={Math.Max(1, (int)limit.TotalSeconds)}"] : [];
 

@@ -11,7 +11,7 @@ internal static class AlertText
     /// <summary>Returns the subject without its type.</summary>
     public static string Name(Need alert) => alert.Subject[(alert.Subject.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
-    /// <summary>Returns the lines that follow an alert's text: its effect and start time, and the next command.</summary>
+    /// <summary>Returns the detail lines of an alert: its effect, its start time and the suggested command.</summary>
     public static IEnumerable<string> Details(Need alert, TimeZoneInfo zone)
     {
         if (alert.Effect.Length > 0)
@@ -26,7 +26,7 @@ internal static class AlertText
         }
     }
 
-    /// <summary>Describes when an incident that has ended took place.</summary>
+    /// <summary>Formats the time period of an incident that has ended.</summary>
     public static string Period(Need incident, TimeZoneInfo zone)
     {
         var start = Times.Local(incident.SinceMs, zone);

@@ -7,7 +7,9 @@ namespace Pryvd.Cli.Formatting;
 /// <summary>Formats how well a component's data is protected.</summary>
 internal static class DataSafetyText
 {
-    /// <summary>Returns the copies with their ages, or an empty text for a component without data.</summary>
+    /// <summary>
+    /// Lists the copies of a component's data, such as standbys and backups, with their ages. Empty for a component without data.
+    /// </summary>
     public static string Summary(DataSafety? safety, DateTimeOffset now)
     {
         if (safety is null)
@@ -30,7 +32,7 @@ internal static class DataSafetyText
         ];
         var summary = string.Join(", ", parts.OfType<string>());
 
-        // Some instances may have only a standby, and others only a backup.
+        // The summary can be empty if some instances have only a standby and others only a backup.
         return summary.Length > 0 ? summary : $"{safety.Copy} {AgeOf(safety.CopyMs)}";
 
         string AgeOf(long timeMs) => Age.Format(now.ToUnixTimeMilliseconds() - timeMs);

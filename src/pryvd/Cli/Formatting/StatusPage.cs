@@ -88,7 +88,7 @@ internal sealed class StatusPage(Terminal terminal)
         Line("");
     }
 
-    /// <summary>Nodes before 0.5 send only the text of an alert.</summary>
+    /// <summary>Prints an alert. Nodes older than 0.5 send only the alert's text, without details.</summary>
     private void Alert(string prefix, string text, StatusReply status)
     {
         Line(prefix + Visible.Sanitize(text));

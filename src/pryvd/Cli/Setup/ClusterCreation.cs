@@ -8,7 +8,7 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Cli.Setup;
 
 /// <summary>
-/// Creates a cluster on machines that <paramref name="setup"/> prepares, or completes one that an earlier run began.
+/// Creates a cluster on the machines that <paramref name="setup"/> prepares, or resumes an interrupted creation.
 /// </summary>
 internal sealed class ClusterCreation(Call call, MachineSetup setup, string name)
 {
@@ -18,7 +18,9 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     private static readonly TimeSpan VotersTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <returns>The cluster's id, and the local file with its recovery key, or null if the key was taken elsewhere.</returns>
+    /// <summary>Creates the cluster.</summary>
+    /// <returns>The cluster's id and the local path of the recovery key file. The path is null if the key was saved
+    /// elsewhere.</returns>
     public async Task<(string ClusterId, string? KeyFile)> RunAsync(bool withNetwork)
     {
         var contexts = ContextFile.Read(call.Terminal);
@@ -53,7 +55,9 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         }
     }
 
-    /// <summary>Returns the machine that has or will create the cluster, and reports machines of other clusters.</summary>
+    /// <summary>
+    /// Returns the machine that created or will create the cluster. Reports machines that belong to other clusters.
+    /// </summary>
     private NewNode? CheckMembership(ContextFile contexts)
     {
         var founder = setup.Nodes.FirstOrDefault(node => node.Survey.ClusterName == name);
@@ -89,14 +93,17 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         {
             setup.Report(first.Machine.Host, $"creating the cluster {name}");
 
-            // The output contains a join token that this command does not use.
+            // Discards the output, which contains a join token that is not needed here.
             await first.Machine.RunAsync("create the cluster", $"pryvd init --cluster {ShellQuote.Quote(name)} >/dev/null");
         }
 
         return await ClusterIdAsync(first) ?? throw CliException.Failed($"{first.Machine.Host} is in no cluster after init.");
     }
 
-    /// <summary>Moves the recovery key to this machine. The node's copy is deleted only after the local one is on disk.</summary>
+    /// <summary>
+    /// Moves the recovery key from the node to this machine. The key is deleted on the node only after it has been written to the
+    /// local disk.
+    /// </summary>
     private async Task<string?> TakeRecoveryKeyAsync(NewNode first, string file)
     {
         var key = await first.Machine.RunAsync("read the recovery key", $"[ ! -e {KeyOnNode} ] || cat {KeyOnNode}");
@@ -119,7 +126,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
 
     private async Task JoinAsync(NewNode node, NewNode first, string id)
     {
-        // Ask again, because the join of an interrupted command may have finished since the survey.
+        // Checks the membership again, because a join started by an interrupted command may have finished in the meantime.
         if (await ClusterIdAsync(node) == id)
         {
             return;
@@ -129,7 +136,9 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         await setup.JoinAsync(node, [first.Peer!], $"{reply["token"]}");
     }
 
-    /// <summary>Waits until the cluster survives the loss of a machine, if it has enough machines for that.</summary>
+    /// <summary>
+    /// Waits until the cluster has enough voters to survive the loss of one machine. Does not wait if there are too few machines.
+    /// </summary>
     private async Task WaitForVotersAsync(NewNode first)
     {
         var wanted = setup.Nodes.Count >= 3 ? 3 : 1;

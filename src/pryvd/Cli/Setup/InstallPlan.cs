@@ -3,15 +3,16 @@ using Pryvd.Specs.Units;
 
 namespace Pryvd.Cli.Setup;
 
-/// <summary>The software that one machine lacks, and its installation.</summary>
+/// <summary>Lists the software that is missing on one machine, and installs it.</summary>
 /// <param name="Packages">Packages from the machine's own repositories.</param>
-/// <param name="Pryvd">Null if pryvd is installed already.</param>
-/// <param name="UsesPodman">Whether podman is the container engine, whose socket must then be enabled.</param>
+/// <param name="Pryvd">Null if pryvd is already installed.</param>
+/// <param name="UsesPodman">Whether podman is the container engine. If so, its socket must be enabled.</param>
 internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> Packages, PackageFile? Pryvd, bool UsesPodman)
 {
     /// <summary>
-    /// Waits for the script of an interrupted command, and defines a function that writes a command's output to a log. A package
-    /// manager that wrote to the ssh connection would be killed halfway when the connection closes.
+    /// Shell code that starts each install script. It waits for any script left over from an interrupted setup, and defines a
+    /// function that redirects output to a log file. Without the redirect, a closed ssh connection would kill the package manager
+    /// halfway.
     /// </summary>
     private const string Preamble = """
         exec 9>/run/pryvd-setup.lock

@@ -5,7 +5,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Setup;
 
-/// <summary>Finds the reasons why machines cannot become nodes. Each problem is one sentence, with what to do about it.</summary>
+/// <summary>
+/// Checks whether machines can become nodes. Each problem is reported as one sentence that includes the remedy.
+/// </summary>
 internal static partial class MachineChecks
 {
     private const long MinFreeBytes = 1L << 30;
@@ -13,7 +15,10 @@ internal static partial class MachineChecks
     private static readonly Version MinKernel = new(5, 3);
     private static readonly Version MinGlibc = new(2, 28);
 
-    /// <summary>The cluster tolerates wrong clocks, but package repositories and certificate authorities do not.</summary>
+    /// <summary>
+    /// Maximum allowed clock error. The cluster tolerates wrong clocks, but package repositories and certificate authorities do
+    /// not.
+    /// </summary>
     private static readonly TimeSpan MaxClockOffset = TimeSpan.FromMinutes(5);
 
     public static IEnumerable<string> Problems(MachineSurvey machine, IReadOnlyList<PackageFile> packages)

@@ -10,8 +10,8 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Cli.Setup;
 
 /// <summary>
-/// The steps that turn bare machines into nodes: check, confirm, install and join. Each step starts from what it finds on the
-/// machines, so a command can be run again after any failure.
+/// Turns bare machines into nodes in four steps: check, confirm, install and join. Each step inspects the machines' current state
+/// first, so the command can be repeated after any failure.
 /// </summary>
 internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     private readonly Lock _printing = new();
     private string? _sudoPassword;
 
-    /// <summary>The machines that could be surveyed, in the order of the command line.</summary>
+    /// <summary>The machines that were inspected successfully, in command-line order.</summary>
     public IReadOnlyList<NewNode> Nodes => _nodes;
 
     public void AddProblem(string host, string problem) => _problems.Add($"{host}: {problem}");
@@ -71,7 +71,8 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     /// <param name="member">A member from which to test the opposite direction, or null.</param>
     public async Task CheckPortsAsync(IReadOnlyDictionary<string, HostAndPort> members, RemoteMachine? member = null)
     {
-        // An address that several machines have, such as that of a virtual machine behind NAT, identifies none of them.
+        // Finds addresses that several machines share, such as those of virtual machines behind NAT. A shared address cannot
+        // identify a machine.
         var owners = _nodes.SelectMany(node => node.Survey.Addresses).CountBy(address => address).ToDictionary();
         var candidates = _nodes.ToDictionary(
             node => node,
@@ -162,7 +163,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         }
     }
 
-    /// <summary>Returns the known nodes of a context with the ssh addresses of these machines added.</summary>
+    /// <summary>Adds the ssh addresses of the new machines to the known nodes of a saved cluster connection (context).</summary>
     public KnownNodes AddLogins(KnownNodes known) =>
         known with
         {
@@ -231,7 +232,10 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         }
     }
 
-    /// <summary>Returns the error, so that the other machines finish and all errors are reported.</summary>
+    /// <summary>
+    /// Installs the software on one machine. Returns an error instead of throwing, so that the other machines finish and all
+    /// errors are reported.
+    /// </summary>
     private async Task<string?> TryInstallAsync(NewNode node, InstallPlan plan)
     {
         try

@@ -6,7 +6,7 @@ namespace Pryvd.Cli.Setup;
 /// <summary>The state of a machine before pryvd is set up on it.</summary>
 internal sealed class MachineSurvey
 {
-    /// <summary>Prints one KEY=VALUE line for each fact, and changes nothing.</summary>
+    /// <summary>Read-only shell script that prints the machine's properties as KEY=VALUE lines.</summary>
     public const string Script = """
         has() { command -v "$1" >/dev/null; }
         echo "time=$(date +%s)"
@@ -63,7 +63,7 @@ internal sealed class MachineSurvey
 
     public long FreeBytes => Number("free_kib") * 1024;
 
-    /// <summary>The name that the machine has, or will have, as a node.</summary>
+    /// <summary>The machine's current or future node name.</summary>
     public string NodeName => Status("node") is { Length: > 0 } name ? name : Fact("host_name").ToLowerInvariant().Split('.')[0];
 
     /// <summary>The IPv4 addresses at which other machines may reach this one, beginning with the one that ssh used.</summary>
@@ -85,7 +85,7 @@ internal sealed class MachineSurvey
 
     public bool IsDaemonRunning => _status is not null;
 
-    /// <summary>Whether the machine has the identity of a node, even if its daemon is not running.</summary>
+    /// <summary>Whether a node identity is stored on the machine, even if its daemon is not running.</summary>
     public bool HasIdentity => Fact("identity") == "present";
 
     /// <summary>Empty if the machine is in no cluster, or its daemon is not running.</summary>

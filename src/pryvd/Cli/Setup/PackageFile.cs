@@ -11,7 +11,9 @@ internal sealed partial record PackageFile(string Path)
 
     public bool IsDeb => Name.EndsWith(".deb", StringComparison.Ordinal);
 
-    /// <summary>The architecture in the file name, in the spelling of uname. Null if the name has none.</summary>
+    /// <summary>
+    /// The architecture from the file name, as uname prints it. Null if the file name contains no architecture.
+    /// </summary>
     private string? Architecture =>
         ArchitectureInName().Match(Name).Groups[1].Value switch
         {
@@ -21,10 +23,10 @@ internal sealed partial record PackageFile(string Path)
         };
 
     /// <summary>
-    /// Returns the named packages. If none are named, returns those that make has built, newest first: in the current folder, in
-    /// its subfolder out, or in the out folder of the source tree that contains this program.
+    /// Returns the given package files. If none are given, returns the packages built by make, newest first. These are searched
+    /// for in the current folder, its 'out' subfolder, and the 'out' folder of this program's source tree.
     /// </summary>
-    /// <exception cref="CliException">A named file does not exist or is not a package.</exception>
+    /// <exception cref="CliException">A given file does not exist or is not a package.</exception>
     public static IReadOnlyList<PackageFile> Find(IReadOnlyList<string> named)
     {
         foreach (var path in named)

@@ -7,8 +7,9 @@ namespace Pryvd.Cli.Setup;
 internal static class PeerPortCheck
 {
     /// <summary>
-    /// Accepts connections until its input ends. Without a listener, a closed port could not be told from a firewall that rejects
-    /// connections. If the daemon already listens, the listener exits and the daemon accepts the connections.
+    /// Script that listens on the peer port until its standard input closes. Without a listener, a closed port would look like a
+    /// firewall that rejects connections. If the daemon already listens on the port, the script exits and the daemon accepts the
+    /// connections.
     /// </summary>
     private static readonly string Listener = $"""
         systemd-socket-activate --accept --listen=0.0.0.0:{DaemonOptions.DefaultPeerPort} /bin/true >/dev/null 2>&1 &
@@ -26,7 +27,7 @@ internal static class PeerPortCheck
     public static Task WhileListeningAsync(IEnumerable<RemoteMachine> machines, Func<Task> action) =>
         machines.Aggregate(action, (inner, machine) => () => machine.WhileRunningAsync(Listener, inner))();
 
-    /// <summary>Returns those of the targets that accept a connection from the machine.</summary>
+    /// <summary>Returns the target addresses that the machine can connect to.</summary>
     public static async Task<IReadOnlySet<HostAndPort>> ReachableAsync(RemoteMachine from, IReadOnlyList<HostAndPort> targets)
     {
         var probes = targets.Select(

@@ -15,14 +15,14 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The limit for one script. The longest scripts download packages.</summary>
+    /// <summary>Timeout for one script. It is long because some scripts download packages.</summary>
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(30);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("pryvd-");
 
     public ContextAddress Address => address;
 
-    /// <summary>The name by which the user knows the machine.</summary>
+    /// <summary>The machine's host name, as the user specified it.</summary>
     public string Host => address.Host!;
 
     /// <summary>Whether scripts run through sudo.</summary>

@@ -292,7 +292,9 @@ internal static class BackupSetup
             Secret = true,
         };
 
-    /// <summary>Returns the retention policy to use. An existing setup without a policy stays without one.</summary>
+    /// <summary>
+    /// Returns the retention policy to use. If backups are already configured without a policy, no default is added.
+    /// </summary>
     /// <returns>Empty to retain all backups.</returns>
     private static string RetentionOf(string? option, IReadOnlyDictionary<string, string> current) =>
         option == All
@@ -301,7 +303,7 @@ internal static class BackupSetup
                 ?? current.GetValueOrDefault(BackupSettings.KeepKey)
                 ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultKeep);
 
-    /// <summary>Returns the schedule to use. An existing setup without a schedule stays without one.</summary>
+    /// <summary>Returns the schedule to use. If backups are already configured without a schedule, no default is added.</summary>
     /// <returns>Empty for no automatic backups.</returns>
     private static string ScheduleOf(string? option, IReadOnlyDictionary<string, string> current) =>
         option == None

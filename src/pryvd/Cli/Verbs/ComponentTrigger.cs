@@ -107,8 +107,8 @@ internal static class ComponentTrigger
                 );
             }
 
-            // Exclude exited instances from the check for stuck instances, because they are retried only a few times. An instance
-            // that cannot start is retried until an operator fixes the cause.
+            // Skips exited instances when checking for stuck instances, because their retries are limited. In contrast, an
+            // instance that cannot start is retried until an operator fixes the cause.
             var remaining = instances.FindAll(instance => pending.ContainsKey(instance.Id));
             stuck.Update(remaining.FindAll(instance => !ComponentFormatter.HasExited(instance)));
             if (pending.Count == 0)

@@ -71,7 +71,8 @@ internal static class DataRestore
             return await JobStart.FollowAsync(call, started, options.Detach, $"fails {copy.Instance} over to its standby");
         }
 
-        // A folder without the instance's marker file is adopted instead, because a restore job requires the marker.
+        // A restore job requires the instance's marker file. A folder without that file is used directly as the data folder
+        // instead.
         if (!copy.HasMarker && copy.Tree.Length == 0)
         {
             var adoption = new DecideDataRequest

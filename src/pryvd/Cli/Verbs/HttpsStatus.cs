@@ -14,7 +14,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class HttpsStatus
 {
-    /// <summary>The state of a name that has not been checked yet.</summary>
+    /// <summary>The state of a host name whose certificate has not been checked yet.</summary>
     private const string Pending = "pending";
 
     private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(3);
@@ -61,7 +61,7 @@ internal static class HttpsStatus
         }
     }
 
-    /// <summary>Returns the names of the last check, and the names of routes that were added since.</summary>
+    /// <summary>Returns the host names from the last certificate check, plus those of routes that were added since.</summary>
     private static async Task<List<CertificateStatus>> NamesAsync(Call call)
     {
         var routes = await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options));
@@ -76,7 +76,7 @@ internal static class HttpsStatus
         ];
     }
 
-    /// <summary>Resolves a name as this machine does. Returns no addresses if that fails.</summary>
+    /// <summary>Resolves a host name with this machine's resolver. Returns an empty array on failure.</summary>
     private static async Task<string[]> ResolveAsync(string host, CancellationToken stop)
     {
         try

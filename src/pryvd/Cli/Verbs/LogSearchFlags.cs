@@ -5,7 +5,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The flags of 'pryvd logs' that search the log collectors (nodes with the duty 'logs').</summary>
+/// <summary>The flags of 'pryvd logs' for searching the nodes that collect logs.</summary>
 internal sealed class LogSearchFlags
 {
     public Option<bool> Search { get; } =

@@ -64,7 +64,7 @@ internal static class NodeAdd
 
     private static void CheckMembership(MachineSetup setup, StatusReply status, IEnumerable<Node> nodes)
     {
-        // A machine may take the name of a dead node, which is how that node is replaced.
+        // Names of dead nodes count as free, because a dead node is replaced by adding a machine with the same name.
         var taken = nodes.Where(node => node.State is not ("dead" or "decommissioned" or "commissioning")).Select(node => node.Name).ToHashSet();
         foreach (var node in setup.Nodes)
         {

@@ -4,15 +4,18 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Ends the processes of a command in a container without disturbing the container's main process. That process inherits every
-/// orphan, and PostgreSQL takes an orphan that dies from a signal for a crash of its own. A process is therefore signalled only
-/// after its children have ended and it has collected their exit status.
+/// Terminates the processes of a command in a container without leaving orphans. The container's main process would inherit them,
+/// and PostgreSQL treats an orphan killed by a signal as a crash of its own. Each process is therefore signalled only after it
+/// has reaped its children.
 /// </summary>
 internal sealed class CommandProcesses
 {
     private const int ReapTimeoutMs = 2_000;
 
-    /// <summary>How long a process that would die from the signal waits for children that handle the signal.</summary>
+    /// <summary>
+    /// Maximum time that child processes get to handle a signal before their parent, which the signal would terminate, is
+    /// signalled.
+    /// </summary>
     private const int CleanupTimeoutMs = 60_000;
 
     private const int MaxDepth = 64;
@@ -50,8 +53,8 @@ internal sealed class CommandProcesses
         }
     }
 
-    // The work has its own thread, because the end of the thread releases every process that is still traced. A guard that is
-    // exiting waits for a kill to finish.
+    // Signals the processes on a dedicated thread, because ptrace releases all traced processes when the thread ends. An exiting
+    // guard waits for a kill to finish.
     private static Thread? Start(List<int> roots, int signal)
     {
         if (roots.Count == 0)
@@ -70,7 +73,8 @@ internal sealed class CommandProcesses
     }
 
     /// <summary>
-    /// Returns the topmost marked processes. Those that the main process has already inherited are left running.
+    /// Returns the root processes of the command. Orphans that the container's main process has already inherited are left
+    /// running.
     /// </summary>
     private static List<int> RootsOf(Func<string, bool> isOurs)
     {
@@ -104,8 +108,8 @@ internal sealed class CommandProcesses
     }
 
     /// <summary>
-    /// Ends a process after its children. A shell would start its next command as soon as a child has ended, so the process is
-    /// advanced one system call at a time. Where the machine forbids ptrace, the process runs freely and is polled instead.
+    /// Terminates a process after its children. The process is stepped one system call at a time with ptrace, because a shell
+    /// would otherwise start its next command as soon as a child exits. If ptrace is forbidden, the process is polled instead.
     /// </summary>
     private void End(int pid, int depth)
     {
@@ -149,7 +153,7 @@ internal sealed class CommandProcesses
         bool IsAlive() => ProcessTable.Find(pid)?.StartTicks == stat.StartTicks;
     }
 
-    /// <summary>Returns the children of all threads, including those that have ended and were not collected yet.</summary>
+    /// <summary>Returns the child processes of all threads of a process, including zombies.</summary>
     private static List<int> ChildrenOf(int pid)
     {
         try
@@ -168,7 +172,7 @@ internal sealed class CommandProcesses
         }
     }
 
-    /// <summary>Returns an empty text if the process has ended.</summary>
+    /// <summary>Reads a /proc file. Returns an empty string if the process has exited.</summary>
     private static string Read(string path)
     {
         try

@@ -31,7 +31,10 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
 
     private bool HasTerminal => request.Terminal is not null;
 
-    /// <summary>After <see cref="Run"/>: whether the engine may still start the command, or may still be running it.</summary>
+    /// <summary>
+    /// Whether the container engine may still start the command or may still be running it. Valid after <see cref="Run"/> has
+    /// returned.
+    /// </summary>
     public bool IsInDoubt => _pendingExecId.Length > 0;
 
     private int RemainingMs => (int)Math.Clamp(_endBootMs - BootClock.NowMs(), 0, int.MaxValue);

@@ -21,8 +21,9 @@ internal static class ContainerRequests
     /// <summary>True if SELinux is enabled. Containers can then access only folders that are labelled for them.</summary>
     private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
 
-    /// <param name="guard">The guard's marker.</param>
-    /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
+    /// <summary>Builds the JSON request that creates the container.</summary>
+    /// <param name="guard">The id of this guard.</param>
+    /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
     /// <param name="network">The network that the instance's containers share, or null.</param>
     /// <param name="name">The name of that network.</param>
     /// <param name="container">The name of the container.</param>
@@ -128,8 +129,8 @@ internal static class ContainerRequests
                     }),
                 ]),
 
-            // Only the older Binds syntax supports SELinux labels. The option Z makes a folder private to one container. Parts
-            // use the option z, because they may share a folder.
+            // Uses the older Binds syntax, because only that syntax supports SELinux labels. The option Z makes a folder private
+            // to one container. Parts use the option z, because they may share a folder.
             ["Binds"] = hasSeLinux
                 ? StringArray(
                     request.Mounts.Select(mount =>

@@ -187,7 +187,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         }
     }
 
-    // Engine errors are ignored here, because the container's state is more informative.
+    // Copies the container's output. Engine errors are ignored, because the container's state explains a failure better.
     private static void CopyLog(Action copy)
     {
         try

@@ -87,8 +87,8 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     private static string NameOf(string container, int? number) => $"{container}-share-{number}";
 
     /// <summary>
-    /// Rejects mount options that contain an escaped comma if the engine is podman. Docker passes the options to the kernel, but
-    /// podman uses a program that does not support the escape.
+    /// Rejects mount options that contain an escaped comma if the engine is podman, whose mount program does not support the
+    /// escape. Docker passes the options directly to the kernel.
     /// </summary>
     private void RequireOptions(GuardVolume volume)
     {

@@ -6,5 +6,5 @@ internal class EngineException(string message) : GuardException(message);
 /// <summary>No container engine is installed or running. Nothing was done.</summary>
 internal sealed class EngineMissingException(string message) : EngineException(message);
 
-/// <summary>A container engine did not answer. It may have done what was asked, or may still do it.</summary>
+/// <summary>A container engine did not respond. The request may have been executed, or may still be executed later.</summary>
 internal sealed class EngineUnresponsiveException(string message) : GuardException(message);

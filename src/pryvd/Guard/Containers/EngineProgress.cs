@@ -8,7 +8,8 @@ namespace Pryvd.Guard.Containers;
 /// </summary>
 internal static class EngineProgress
 {
-    /// <exception cref="EngineException">The work failed.</exception>
+    /// <summary>Checks the container engine's progress output for errors.</summary>
+    /// <exception cref="EngineException">The operation failed.</exception>
     public static void EnsureSuccess(string output)
     {
         foreach (var line in output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.StartsWith('{')))

@@ -23,7 +23,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private const int MaxAttempts = 5;
 
-    // Both engines use this word in the error that they return when no subnet is free.
+    // The word that appears in the error message of both Docker and podman when no subnet is free.
     private const string PoolErrorKeyword = "pool";
 
     private const string ProjectLabel = "com.docker.compose.project";
@@ -179,8 +179,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     }
 
     /// <summary>
-    /// Whether the network belongs to the compose project that this component took over, and contains no other containers. Such a
-    /// network is reused, because the project needs it for a rollback and two networks cannot share a subnet.
+    /// Whether the network belongs to the compose project that this component replaced, and contains no other containers. Such a
+    /// network is reused. It cannot be deleted, because the project needs it for a rollback, and a second network cannot use the
+    /// same subnet.
     /// </summary>
     private bool IsFromComposeProject(string project, JsonElement network, string range)
     {

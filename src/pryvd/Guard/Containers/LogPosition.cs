@@ -17,7 +17,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     private string _time = "";
     private int _copiedAtTime;
 
-    // Number of entries in the current read that an earlier read has already copied.
+    // Number of log entries to skip in the current read, because an earlier read has already copied them.
     private int _toSkip;
 
     /// <summary>The 'since' value for the engine, in seconds since 1970.</summary>
@@ -36,7 +36,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             (_time, _copiedAtTime) = (time, count);
         }
 
-        // Guards of version 0.2 treated podman's local times as UTC.
+        // Handles a saved timestamp that lies in the future. Guards of version 0.2 treated podman's local times as UTC.
         if (_time.Length == SecondCharacters && SecondOf(_time) > clock.GetUtcNow())
         {
             _time = Text(SecondOf(_time) - clock.LocalTimeZone.GetUtcOffset(clock.GetUtcNow()));

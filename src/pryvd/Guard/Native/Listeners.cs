@@ -72,7 +72,7 @@ internal static class Listeners
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process has exited or may not be inspected, so it cannot be identified as the listener.
+            // The process has exited or access is denied. Treat the process as not listening.
             return false;
         }
     }

@@ -1,8 +1,6 @@
 namespace Pryvd.Guard.Native;
 
-/// <summary>
-/// The guard may be protected from the OOM killer. The processes that it starts must not inherit that protection.
-/// </summary>
+/// <summary>Keeps child processes from inheriting the guard's protection from the OOM killer.</summary>
 internal static class OomScore
 {
     public static void Reset(int pid)

@@ -125,8 +125,8 @@ internal static class ProcessTable
     }
 
     /// <summary>
-    /// Whether the process exists and neither handles nor ignores the signal. False for SIGKILL and SIGSTOP, because there is no
-    /// handler to wait for.
+    /// Whether the signal would trigger its default action: the process exists and neither handles nor ignores the signal. Always
+    /// false for SIGKILL and SIGSTOP, which cannot have a handler.
     /// </summary>
     public static bool HasDefaultAction(int pid, int signal)
     {

@@ -68,8 +68,8 @@ internal sealed class TracedProcess : IDisposable
     }
 
     /// <summary>
-    /// Detaches. The kernel detaches only a stopped process, and reports the death of a traced process to its parent only after
-    /// the tracer has collected it, so this waits for one of the two.
+    /// Waits until the process has stopped or died, then detaches. The kernel can detach only a stopped process. If the process
+    /// died, its parent is notified only after the tracer has collected the exit status.
     /// </summary>
     public void Dispose()
     {

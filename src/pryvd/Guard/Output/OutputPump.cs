@@ -193,7 +193,8 @@ internal sealed class OutputPump : IDisposable
         }
     }
 
-    // A process that escaped from the group may write forever, so read no more than a pipe can hold.
+    // Reads the remaining output, up to the capacity of a pipe. The limit is needed because a process that left the process group
+    // may write forever.
     private void Drain(RunOutput output)
     {
         const int maxRounds = 32;

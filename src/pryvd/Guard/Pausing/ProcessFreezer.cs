@@ -16,8 +16,8 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     private const int PollIntervalMs = 1;
 
     /// <summary>
-    /// The number of polls after which the children of a process that does not stop are resumed. The process may be blocked in
-    /// vfork, waiting for a child that is already stopped.
+    /// If a process has not stopped after this many polls, its children are resumed. The process may be blocked in vfork, waiting
+    /// for a stopped child.
     /// </summary>
     private const int PollsBeforeRelease = 20;
 
@@ -26,7 +26,9 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     private long _beganBootMs;
     private string? _abortReason;
 
-    /// <summary>Why the processes resumed, or may have resumed, before the caller thawed them. Empty if they did not.</summary>
+    /// <summary>
+    /// Why the freeze ended early, or may have ended early. Empty if the processes stayed frozen until the caller thawed them.
+    /// </summary>
     public string AbortReason => Volatile.Read(ref _abortReason) ?? "";
 
     public int Processes => _stopped.Count;

@@ -20,7 +20,7 @@ internal static class GuardFrames
     /// </summary>
     public const int WithCommands = 2;
 
-    /// <summary>Since this version a guard starts containers and runs commands in them.</summary>
+    /// <summary>The first protocol version in which the guard starts containers and runs commands in them.</summary>
     public const int WithContainers = 3;
 
     /// <summary>
@@ -29,10 +29,12 @@ internal static class GuardFrames
     /// </summary>
     public const int WithConfinement = 5;
 
-    /// <summary>Since this version a guard runs instances with several parts, and grants capabilities to programs.</summary>
+    /// <summary>
+    /// The first protocol version that supports instances with several parts, and granting capabilities to programs.
+    /// </summary>
     public const int WithParts = 6;
 
-    /// <summary>Since this version a guard can freeze instances briefly.</summary>
+    /// <summary>The first protocol version that supports freezing instances briefly.</summary>
     public const int WithFreezing = 7;
 
     /// <summary>
@@ -50,7 +52,7 @@ internal static class GuardFrames
     /// <summary>The first protocol version that isolates clones.</summary>
     public const int WithIsolation = 8;
 
-    /// <summary>Since this version commands have a standard input.</summary>
+    /// <summary>The first protocol version that supports standard input for commands.</summary>
     public const int WithInput = 4;
 
     public static byte[] Encode(IMessage message)

@@ -29,7 +29,7 @@ internal sealed class GuardSocket : IDisposable
     /// <exception cref="GuardException">The socket cannot be bound to the path.</exception>
     public static GuardSocket Listen(string path)
     {
-        // Bound under another name first, so that the socket can be used as soon as it is visible.
+        // Bind to a temporary path first, so that the socket appears at its final path only when it is ready for connections.
         var temporaryPath = path + TemporarySuffix;
         var address = AddressOf(temporaryPath);
         var descriptor = Sys.NewSocket(UnixDomain, Stream | Sys.CloseOnExec | Sys.NonBlocking, 0);

@@ -163,9 +163,9 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // Retries the start while a unit with the same name exists. An exited unit is unloaded. A running unit in this guard's slice
-    // is left over from a start with an unknown result, and is terminated. Any other unit does not belong to the guard, so the
-    // start fails.
+    // Starts the unit, retrying while an old unit has the same name. If the old unit has exited, it is unloaded. If it is running
+    // in this guard's slice, it is a leftover of an unconfirmed start and is terminated. Otherwise it does not belong to the
+    // guard, and the start fails.
     private void StartReplacingLeftovers(SystemBus bus, string unit, long deadline, Func<BusRejection?> start)
     {
         while (start() is { } rejection)

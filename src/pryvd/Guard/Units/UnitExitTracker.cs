@@ -4,9 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Tracks systemd units whose main process has exited, until systemd reports the exit status. systemd does so once no process of
-/// the unit is left. Used only by <see cref="UnitWatch"/>, through which other threads also query units whose start had an
-/// unknown result.
+/// Tracks systemd units whose main process has exited. systemd reports the exit status only after all processes of the unit have
+/// exited. Used only by <see cref="UnitWatch"/>. Other threads use that class to ask about units whose start was never confirmed.
 /// </summary>
 internal sealed class UnitExitTracker(GuardLog log)
 {
@@ -72,7 +71,9 @@ internal sealed class UnitExitTracker(GuardLog log)
         }
     }
 
-    /// <summary>Terminates the unit if an earlier start had an unknown result.</summary>
+    /// <summary>
+    /// If an earlier start of the unit was never confirmed, terminates the unit so that it can be started again.
+    /// </summary>
     /// <exception cref="GuardException">The unit has not stopped yet, so a new start would be terminated too.</exception>
     public void RequireNotInDoubt(string unit)
     {
@@ -129,7 +130,7 @@ internal sealed class UnitExitTracker(GuardLog log)
 
     private void TerminateInDoubt(long now)
     {
-        // The lock blocks new starts, which would otherwise be terminated too.
+        // Hold the lock so that no unit can be started meanwhile. A newly started unit would be terminated by mistake.
         lock (_inDoubtLock)
         {
             if (_inDoubt.Count > 0 && now >= _nextInDoubtCheckBootMs)
@@ -141,8 +142,8 @@ internal sealed class UnitExitTracker(GuardLog log)
     }
 
     /// <summary>
-    /// A program may replace its main process, for example to upgrade itself. systemd tracks that, but may miss the exit of a
-    /// process that is not its child.
+    /// Whether the unit has a new main process, for example after the program upgraded itself. systemd tracks the change, but may
+    /// miss the exit of a process that is not its child.
     /// </summary>
     private bool HasNewMainProcess(PendingExit pending, UnitState state, long now)
     {
@@ -173,8 +174,8 @@ internal sealed class UnitExitTracker(GuardLog log)
 
         if (state.HasExited)
         {
-            // Save the exit status now: after the release, systemd stops the leftover processes and discards the status. If it
-            // has to kill them, the unit becomes failed.
+            // Save the exit status before releasing the unit, because systemd then discards the status and stops the leftover
+            // processes. If systemd has to kill those processes, the unit's state changes to failed.
             pending.Last ??= state;
             Systemd.Release(unit, state);
             state = Systemd.Read(unit);

@@ -15,7 +15,8 @@ internal static class UnitProperties
 
     private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
 
-    // The folders whose programs SELinux lets systemd execute, each in the domain that the policy has for it.
+    // The folders from which SELinux allows systemd to execute programs. Each program runs in the SELinux domain that the policy
+    // assigns to it.
     private static readonly string[] _programFolders = ["/usr/", "/bin/", "/sbin/"];
 
     // Variables that systemd would add for a service with a user of its own.
@@ -69,8 +70,9 @@ internal static class UnitProperties
     }
 
     /// <summary>
-    /// SELinux forbids systemd to execute a file that is labelled as data, such as an artifact below /var/lib. Such a program is
-    /// started through nice, which systemd may execute, and which then runs as an unconfined service and changes nothing else.
+    /// Returns the command line, prefixed with 'nice' if SELinux would block the program. SELinux does not let systemd execute
+    /// files labelled as data, such as artifacts below /var/lib. systemd may execute 'nice', which runs the program as an
+    /// unconfined service and has no other effect.
     /// </summary>
     internal static IReadOnlyList<string> CommandOf(IReadOnlyList<string> command, bool hasSeLinux) =>
         !hasSeLinux || _programFolders.Any(folder => command[0].StartsWith(folder, StringComparison.Ordinal))
@@ -91,8 +93,9 @@ internal static class UnitProperties
                 v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}")))
             );
 
-    // The unit stays loaded after it exits, so that a later guard can still read its exit status. The signal and timeout apply to
-    // leftover processes and to a manual stop; the guard itself sends the signals that the agent requests.
+    // Appends the unit's stop settings. The unit stays loaded after it exits, so that a later guard can read its exit status. The
+    // signal and timeout apply only to leftover processes and manual stops. When the agent requests a stop, the guard sends the
+    // signals itself.
     private static void AppendStopSettings(BusMessage list, GuardUnitOrder unit) =>
         list.Property("RemainAfterExit", "b", v => v.Flag(true))
             .Property("KillMode", "s", v => v.Text("control-group"))

@@ -50,7 +50,10 @@ internal sealed class UnitWatch
     /// <summary>Whether a unit recorded by <see cref="MarkInDoubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit) => _ended.IsInDoubt(unit);
 
-    /// <summary>Terminates the unit if an earlier start had an unknown result. May block on systemd.</summary>
+    /// <summary>
+    /// If an earlier start of the unit was never confirmed, terminates the unit so that it can be started again. May block on
+    /// systemd.
+    /// </summary>
     /// <exception cref="GuardException">The unit has not stopped yet, so a new start would be terminated too.</exception>
     public void RequireNotInDoubt(string unit) => _ended.RequireNotInDoubt(unit);
 

@@ -6,10 +6,11 @@ namespace Pryvd.Model.Alerts;
 /// </summary>
 /// <param name="Kind">The category used to route and silence notifications.</param>
 /// <param name="Meaning">One sentence for the table in docs/alerts.md.</param>
-/// <param name="Effect">One sentence on the effect for users. <c>{name}</c> stands for the subject without its type, and
-/// <c>{component}</c> for the first segment of that name.</param>
-/// <param name="Command">The command to run next, with the same placeholders. It must never discard data.</param>
-/// <param name="IsLoss">True if the alert reports lost data, and therefore stays until an operator acknowledges it.</param>
+/// <param name="Effect">One sentence on the effect for users. <c>{name}</c> is replaced by the name of the affected object, and
+/// <c>{component}</c> by the first segment of that name.</param>
+/// <param name="Command">The suggested next command, with the same placeholders. It must never discard data.</param>
+/// <param name="IsLoss">True if the alert reports lost data. Such an alert stays active until an operator acknowledges
+/// it.</param>
 public sealed record AlertCode(
     string Name,
     NoticeKind Kind,
@@ -566,7 +567,7 @@ public sealed record AlertCode(
 
     public static IReadOnlyList<AlertCode> All => Registered;
 
-    /// <summary>Returns null for a code that only a later release knows.</summary>
+    /// <summary>Returns the alert code with this name, or null if this release does not know the name.</summary>
     public static AlertCode? Find(string name) => Registered.Find(code => code.Name == name);
 
     private static AlertCode Register(

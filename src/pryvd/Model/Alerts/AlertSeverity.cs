@@ -3,7 +3,7 @@ namespace Pryvd.Model.Alerts;
 /// <summary>How urgent an alert is. The values are ordered from the worst to the mildest.</summary>
 public enum AlertSeverity
 {
-    /// <summary>Something does not serve, data was lost, or data lacks a protection that was requested.</summary>
+    /// <summary>A service is down, data was lost, or a configured data protection is missing.</summary>
     Critical,
 
     /// <summary>An operator should act, but not at night.</summary>

@@ -3,11 +3,12 @@ using System.Globalization;
 namespace Pryvd.Model.Alerts;
 
 /// <summary>
-/// One occurrence of an alert, as the leader recorded it. The record gives all nodes the same start time, and outlasts the alert.
+/// One occurrence of an alert, recorded by the leader. All nodes read the alert's start time from this record, which is kept
+/// after the alert ends.
 /// </summary>
 /// <param name="Key">The alert's <see cref="Notice.Key"/>.</param>
-/// <param name="Code">The name of the alert's code at its worst.</param>
-/// <param name="Text">The alert's text at its worst.</param>
+/// <param name="Code">The name of the alert's code when its severity was highest.</param>
+/// <param name="Text">The alert's text when its severity was highest.</param>
 public sealed record Incident(string Key, string Code, string Text, bool IsCritical, long SinceMs)
 {
     /// <summary>Maximum number of stored incidents.</summary>
@@ -25,7 +26,10 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
 
     public bool IsLoss => AlertCode.Find(Code)?.IsLoss == true;
 
-    /// <summary>A loss stays open until it is acknowledged, and any other incident until its alert ends.</summary>
+    /// <summary>
+    /// Whether the incident is still open. A data-loss incident stays open until it is acknowledged. Any other incident closes
+    /// when its alert ends.
+    /// </summary>
     public bool IsOpen => IsLoss ? AcknowledgedMs == 0 : EndedMs == 0;
 
     public static Incident From(Notice notice, long sinceMs) =>

@@ -1,14 +1,14 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>Combines the conditions that hold now with the recorded incidents.</summary>
+/// <summary>Combines the current alerts with the recorded incidents.</summary>
 public static class Incidents
 {
-    /// <summary>How long the status shows a critical incident that has ended and was not acknowledged.</summary>
+    /// <summary>How long the status command keeps showing an unacknowledged critical incident after it has ended.</summary>
     private static readonly TimeSpan ShownFor = TimeSpan.FromDays(3);
 
     /// <summary>
-    /// Returns the active alerts, the worst first. Recorded alerts get their recorded start time. A loss is active until it is
-    /// acknowledged, even if its cause is no longer in the state.
+    /// Returns the active alerts, most severe first. An alert with a recorded incident uses that incident's start time. A
+    /// data-loss alert stays active until it is acknowledged, even if its cause is gone.
     /// </summary>
     public static IReadOnlyList<Notice> Active(ClusterState state, IEnumerable<Notice> conditions)
     {

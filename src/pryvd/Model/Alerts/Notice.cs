@@ -25,13 +25,18 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// <summary>The instances that the alert reports as down, if <see cref="Subject"/> is a node.</summary>
     public IReadOnlyList<InstanceId> Instances { get; init; } = [];
 
-    /// <summary>Cluster time at which the condition began, or 0 if it is not known. It must be constant for a loss.</summary>
+    /// <summary>
+    /// Cluster time at which the condition began, or 0 if unknown. For a data-loss alert, this value must never change.
+    /// </summary>
     public long SinceMs { get; init; }
 
     /// <summary>Cluster time at which <see cref="Instances"/> are expected to fail over, or 0.</summary>
     public long FailoverMs { get; init; }
 
-    /// <summary>The code's severity unless it is set. An outage is always critical, and a transient alert is only info.</summary>
+    /// <summary>
+    /// The alert's severity, which defaults to that of its alert code. An outage is always critical, and a transient alert is
+    /// only informational.
+    /// </summary>
     public AlertSeverity Severity
     {
         get =>
@@ -46,26 +51,26 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
 
     public bool IsCritical => Severity == AlertSeverity.Critical;
 
-    /// <summary>One sentence on the effect for users. The default comes from the code.</summary>
+    /// <summary>One sentence on the effect for users. Defaults to the text defined by the alert code.</summary>
     public string Effect
     {
         get => field ?? Expand(Code.Effect);
         init;
     }
 
-    /// <summary>The command to run next. The default comes from the code.</summary>
+    /// <summary>The command that the operator should run next. Defaults to the command defined by the alert code.</summary>
     public string Command
     {
         get => field ?? Expand(Code.Command);
         init;
     }
 
-    /// <summary>The subject without its type, such as <c>n1</c> or <c>web/0</c>.</summary>
+    /// <summary>The name of the affected object without its type prefix, such as <c>n1</c> or <c>web/0</c>.</summary>
     public string Name => Subject[(Subject.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
     /// <summary>
-    /// Identifies the alert. The key stays the same while the text changes. Each loss has a key of its own, so that an earlier
-    /// alert about the same subject does not hide it.
+    /// Identifies the alert, even when its text changes. Each data loss gets a separate key, so that an earlier alert about the
+    /// same object does not hide the new one.
     /// </summary>
     public string Key =>
         Code.IsLoss ? string.Create(CultureInfo.InvariantCulture, $"{Kind.Word()} {Subject}#{SinceMs}") : $"{Kind.Word()} {Subject}";
@@ -80,7 +85,10 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// <summary>The component name for an alert about an instance; otherwise the value of <see cref="Subject"/>.</summary>
     public string Topic => TopicOf(Key);
 
-    /// <summary>Returns the topic for a key. All instances of a component share one topic.</summary>
+    /// <summary>
+    /// Returns the topic under which the alert with this key is grouped. Alerts about instances of the same component share one
+    /// topic.
+    /// </summary>
     public static string TopicOf(string key) =>
         SubjectOf(key).Split('/') is ["instance", var component, _] ? component : SubjectOf(key);
 

@@ -1,12 +1,12 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>The category of a notice. Operators use these names to choose which receiver gets which notifications.</summary>
+/// <summary>The category of an alert. Operators use these names to route notifications to receivers.</summary>
 public enum NoticeKind
 {
     /// <summary>The cluster as a whole: its voters, its leader, its settings.</summary>
     Cluster,
 
-    /// <summary>A dead node, and anything that is waiting for it.</summary>
+    /// <summary>Alerts about a dead node and about anything that waits for that node.</summary>
     Node,
 
     /// <summary>An instance that is not running correctly.</summary>
@@ -29,7 +29,7 @@ public enum NoticeKind
 
     Reboot,
 
-    /// <summary>Alerts about a machine that runs something the cluster does not manage, or about a discovery source.</summary>
+    /// <summary>Alerts about unmanaged programs on a machine, or about a discovery source.</summary>
     Machine,
 
     /// <summary>Notifications that cannot be delivered.</summary>

@@ -16,8 +16,8 @@ public sealed record Assignment
     private readonly InstanceId? _owner;
 
     /// <summary>
-    /// The instance whose folders and variables are used. This is the instance itself, except for a process that runs alongside
-    /// the instance's process (<see cref="ReleaseAssignment"/>, <see cref="StandIns"/>).
+    /// The instance whose folders and variables this assignment uses. Normally this is the assigned instance. For a temporary
+    /// helper process, it is the instance that the helper belongs to (<see cref="ReleaseAssignment"/>, <see cref="StandIns"/>).
     /// </summary>
     public InstanceId Owner
     {
@@ -59,8 +59,8 @@ public sealed record Assignment
     public long SyncMs { get; init; }
 
     /// <summary>
-    /// For a lost primary: the time at which failover began waiting for other replicas. The value is valid only until newer
-    /// information about the primary arrives.
+    /// The time at which failover of this lost primary began waiting for other replicas. Any newer information about the primary
+    /// invalidates the value.
     /// </summary>
     public long AwaitingMs { get; init; }
 
@@ -68,14 +68,14 @@ public sealed record Assignment
     public required long SpecVersion { get; init; }
 
     /// <summary>
-    /// The earliest version with the same runtime settings as this spec (<see cref="RuntimeSpec"/>). A process started with that
-    /// version needs no restart.
+    /// The earliest spec version whose runtime settings equal those of the assigned spec (<see cref="RuntimeSpec"/>). A process
+    /// started with that version needs no restart.
     /// </summary>
     public required long RunVersion { get; init; }
 
     /// <summary>
-    /// For each part that has not changed since before <see cref="RunVersion"/>, the version in which the part last changed. An
-    /// update does not restart these parts.
+    /// The parts that an update does not restart, because they last changed before <see cref="RunVersion"/>. Maps each part name
+    /// to the spec version of its last change.
     /// </summary>
     public IReadOnlyDictionary<string, long> Unchanged { get; init; } = NoParts;
 
@@ -131,8 +131,8 @@ public sealed record Assignment
     public long HomeJob { get; init; }
 
     /// <summary>
-    /// The minimum generation of data on which the instance may start; older data comes from an outdated disk (M14). 0 if no
-    /// outdated data exists or the instance has run since.
+    /// The oldest data generation with which the instance may start. Older data comes from a disk that was restored from an old
+    /// image. 0 if no such data exists or the instance has run since.
     /// </summary>
     public long HomeFrom { get; init; }
 
@@ -159,7 +159,7 @@ public sealed record Assignment
     public bool IsRestartPending(Component component) =>
         Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
 
-    /// <summary>Cluster time at which the current version was assigned, or 0 if no policy needs it.</summary>
+    /// <summary>Cluster time at which the current spec version was assigned, or 0 if no policy uses this time.</summary>
     public long VersionAssignedMs { get; init; }
 
     /// <summary>The spec version (see <see cref="RunVersion"/>) that must be verified on this instance, or 0.</summary>
@@ -180,7 +180,9 @@ public sealed record Assignment
     /// <summary>Port numbers by name, both fixed and assigned by the cluster.</summary>
     public required IReadOnlyDictionary<string, int> Ports { get; init; }
 
-    /// <summary>The port numbers that are reserved for stand-ins (<see cref="StandIns"/>).</summary>
+    /// <summary>
+    /// The port numbers reserved for the temporary processes that serve requests during an update (<see cref="StandIns"/>).
+    /// </summary>
     public IReadOnlyDictionary<string, int> SparePorts { get; init; } = NoPorts;
 
     public static readonly IReadOnlyDictionary<string, int> NoPorts = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -188,7 +190,7 @@ public sealed record Assignment
     /// <summary>All port numbers that the instance occupies on its node.</summary>
     public IReadOnlyDictionary<string, int> AllPorts => SparePorts.Count == 0 ? Ports : Ports.Concat(SparePorts).ToDictionary();
 
-    /// <summary>Null unless the new version starts beside the previous one.</summary>
+    /// <summary>The previous version's process, if the new version starts alongside it. Otherwise null.</summary>
     public PreviousRun? Previous { get; init; }
 
     /// <summary>Why the instance was placed on this node.</summary>

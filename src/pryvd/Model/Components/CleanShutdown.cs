@@ -12,8 +12,8 @@ public static class CleanShutdown
     /// </summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment)
     {
-        // An instance that should be running is only reported as stopped after a shutdown. A status older than the assignment
-        // belongs to an earlier assignment.
+        // If an instance should be running but is reported as stopped, its machine was shut down. Ignore a status that is older
+        // than the assignment, because it belongs to an earlier assignment.
         var status = state.Running.StatusOf(assignment);
         var isShutDown = assignment.Wanted && status is { State: InstanceState.Stopped } && status.Changed > assignment.Changed;
         return isShutDown ? state.PastMs(status!.SinceMs) : null;
@@ -29,7 +29,10 @@ public static class CleanShutdown
         && StoppedAtMs(state, assignment) is { } stoppedAtMs
         && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
 
-    /// <summary>Until 0.6: a node of 0.4 takes no part in a final sync, so its instances fail over without one.</summary>
+    /// <summary>
+    /// Until 0.6: nodes of release 0.4 do not support the final standby sync at shutdown, so their instances fail over without
+    /// it.
+    /// </summary>
     private static bool SupportsFinalSync(ClusterState state, NodeId? id) =>
         id is null || state.Nodes.Find(id.Value) is not { CommandVersion: < FinalSyncCommandVersion };
 }

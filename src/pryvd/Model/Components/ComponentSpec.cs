@@ -55,7 +55,7 @@ public sealed record ComponentSpec
     /// <summary>Files rendered for each instance into the folder <see cref="InstanceVariables.Files"/>.</summary>
     public IReadOnlyList<FileSpec> Files { get; init; } = [];
 
-    /// <summary>For a container: folders and files that travel with the component.</summary>
+    /// <summary>For a container: folders and files that are distributed to the nodes together with the component.</summary>
     public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
 
     public IReadOnlyList<PortSpec> Ports { get; init; } = [];
@@ -119,7 +119,9 @@ public sealed record ComponentSpec
 
     public UpdateOrder UpdateOrder { get; init; }
 
-    /// <summary>Whether a stand-in serves while this process is replaced (<see cref="StandIns"/>).</summary>
+    /// <summary>
+    /// Whether a temporary second process serves requests while this process is replaced (<see cref="StandIns"/>).
+    /// </summary>
     public bool StartsFirst => UpdateOrder == UpdateOrder.StartFirst;
 
     public LogPolicy Logs { get; init; } = LogPolicy.Default;
@@ -155,7 +157,9 @@ public sealed record ComponentSpec
     /// <summary>For a container part: additional host names under which other parts reach it.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
-    /// <summary>Containers find the parts of other components by name if they share one of these names.</summary>
+    /// <summary>
+    /// Names of shared networks. Containers can resolve the part names of other components that list the same network.
+    /// </summary>
     public IReadOnlyList<string> Networks { get; init; } = [];
 
     /// <summary>For a part: the number of nodes that run it, including the node of its instance.</summary>
@@ -176,8 +180,8 @@ public sealed record ComponentSpec
     public bool EachBoot { get; init; }
 
     /// <summary>
-    /// For a part: names of folders in the home, keyed by their path in the container. A plain process has one folder, under the
-    /// empty path. Parts that name the same folder share it.
+    /// For a part: maps each path in the container to a subfolder of the instance's data folder. A part without a container has
+    /// one entry, with the empty path as its key. Parts that name the same subfolder share it.
     /// </summary>
     public IReadOnlyDictionary<string, string> Folders { get; init; } =
         new SortedDictionary<string, string>(StringComparer.Ordinal);

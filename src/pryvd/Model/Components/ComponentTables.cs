@@ -66,8 +66,8 @@ public sealed record ComponentTables
     public bool IsServing(Assignment assignment) => assignment.Wanted && StatusOf(assignment)?.State == InstanceState.Healthy;
 
     /// <summary>
-    /// Returns the number at which a port of the instance serves requests, or null if it serves none. The result depends only on
-    /// the part that has the port, and is a spare port while a stand-in serves.
+    /// Returns the port number on which the named port currently serves requests, or null if it is not serving. Only the part
+    /// that owns the port is considered. During a start-first update, this may be the spare port of the temporary process.
     /// </summary>
     public int? ServedPort(Assignment assignment, string port) => StatusOf(assignment)?.ServedPort(assignment, port);
 }

@@ -23,10 +23,13 @@ public sealed record ComponentVersion
     /// <summary>The spec as canonical JSON, as in <see cref="Component.SpecJson"/>.</summary>
     public required string SpecJson { get; init; }
 
-    /// <summary>Cluster time at which the version was submitted, or 0 if it predates the history.</summary>
+    /// <summary>Cluster time at which the version was submitted, or 0 if that was before version history was recorded.</summary>
     public required long TimeMs { get; init; }
 
-    /// <summary>The actor that submitted the version. Its node is empty if the version predates the history.</summary>
+    /// <summary>
+    /// The client that submitted the version. Its node name is empty if the version was submitted before version history was
+    /// recorded.
+    /// </summary>
     public required Actor Actor { get; init; }
 
     public required string Cause { get; init; }

@@ -68,7 +68,7 @@ public static class DataResidency
         state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
 
     /// <summary>
-    /// Returns the instance's node, even if the node was removed from the cluster, so that restored data stays in the same
+    /// Returns the instance's node, even if that node was removed from the cluster. This keeps restored data within the original
     /// datacenter, group or tag value.
     /// </summary>
     private static Node? NodeOf(ClusterState state, InstanceId instance) =>

@@ -35,11 +35,11 @@ public enum InstanceState
     GaveUp,
 }
 
-/// <summary>The status of one instance under one generation.</summary>
+/// <summary>The status of one instance for one generation of its assignment.</summary>
 /// <param name="Node">The node that reported the status.</param>
 /// <param name="Detail">Tells operators what happened, where and why, in at most 500 characters. It never contains the
-/// component's output (V3).</param>
-/// <param name="SpecVersion">The run version that is running or was attempted (<see cref="Assignment.RunVersion"/>).</param>
+/// component's output.</param>
+/// <param name="SpecVersion">The spec version that is running or was attempted (<see cref="Assignment.RunVersion"/>).</param>
 /// <param name="Restart">The value of <see cref="Assignment.Restart"/> that the node has acted on.</param>
 public sealed record InstanceStatus(
     InstanceId Instance,
@@ -60,7 +60,9 @@ public sealed record InstanceStatus(
 
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
-    /// <summary>Returns the number at which a port of the instance serves requests, or null if it serves none.</summary>
+    /// <summary>
+    /// Returns the port number on which the named port currently serves requests, or null if it is not serving.
+    /// </summary>
     /// <param name="assignment">The assignment of the whole instance.</param>
     public int? ServedPort(Assignment assignment, string port)
     {

@@ -24,9 +24,9 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// The node's IP address on which the instance should listen. The variable is set in the environment, but component files
-    /// cannot reference it, because every node validates those references. Until 0.6: nodes of version 0.1 do not know this
-    /// variable.
+    /// The node's IP address on which the instance should listen. This variable is only set in the environment. Component files
+    /// cannot reference it, because all nodes must recognize every referenced variable. Until 0.6: nodes of version 0.1 do not
+    /// know this variable.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 
@@ -84,8 +84,8 @@ public static class InstanceVariables
     public const string User = Prefix + "USER";
 
     /// <summary>
-    /// The position up to which the target instance has already imported the user's data, as printed by its 'import' hook. Empty
-    /// if nothing was imported.
+    /// During a user move, the position up to which the target instance has imported the user's data. The value is the output of
+    /// the 'import' hook, or empty if nothing was imported.
     /// </summary>
     public const string Since = Prefix + "SINCE";
 

@@ -1,8 +1,9 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Before command set 5, a status had no code, and nodes searched its detail for fixed phrases. This class is the only place that
-/// knows those phrases. They are part of the stored format of 0.1 to 0.4 and must never change.
+/// Converts between status reason codes and the fixed phrases that older nodes search for in the status text. Statuses had no
+/// reason code before command set version 5. The phrases are part of the stored format of releases 0.1 to 0.4 and must never
+/// change. No other class uses them.
 /// </summary>
 public static class LegacyStatusText
 {
@@ -27,7 +28,7 @@ public static class LegacyStatusText
         (StatusReasons.PortTaken, PortTaken),
     ];
 
-    /// <summary>Rewrites a detail so that nodes of 0.4 recognize its note.</summary>
+    /// <summary>Rewrites a status text so that nodes of release 0.4 can detect the status reason in it.</summary>
     public static string Encode(string detail)
     {
         foreach (var (current, legacy) in Phrases)
@@ -38,7 +39,7 @@ public static class LegacyStatusText
         return detail;
     }
 
-    /// <summary>Returns the note of a status that was recorded without a code.</summary>
+    /// <summary>Derives the reason code from the text of a status that was recorded without a code.</summary>
     public static StatusReason Decode(string detail) =>
         detail switch
         {

@@ -2,7 +2,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Detects instances whose data is missing and explains how to recover them (S7, invariant 11).</summary>
+/// <summary>Detects instances whose data is missing and explains how to recover them.</summary>
 public static class LostHome
 {
     /// <summary>How long a node keeps the data of an instance that has moved away, unless the job specifies otherwise.</summary>
@@ -61,8 +61,8 @@ public static class LostHome
         assignment.Standby is { } standbyId && state.Nodes.Find(standbyId) is { IsRemoved: false } node ? node : null;
 
     /// <summary>
-    /// Returns recovery advice for an instance that was moved, if the previous node still stores the data from before the move
-    /// and that data is newer than any backup. The text ends with a space, or is empty if no such data exists.
+    /// Returns advice on recovering a moved instance from the data left on its previous node. The text ends with a space. Returns
+    /// an empty string if that data no longer exists or is not newer than the backups.
     /// </summary>
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
         state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job

@@ -8,7 +8,7 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class PartAssignments
 {
-    // Cached, so that an unchanged assignment yields the same objects and a comparison by reference sees no change.
+    // Caches the derived assignments, so that callers can detect changes by reference equality.
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _cache = [];
 
     /// <summary>Returns one assignment per part, or the assignment itself if it has no parts.</summary>

@@ -1,19 +1,24 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The version that last ran on an instance before its current assignment. Its processes keep running until the release steps
-/// have succeeded and the stand-ins are healthy. A rollback returns to these version numbers, so it restarts none of them.
+/// The version that an instance ran before the current update. The old processes keep running until the release steps (such as
+/// migrations) have succeeded and the temporary processes of the new version are healthy. A rollback reuses these version
+/// numbers, so it does not restart the old processes.
 /// </summary>
 /// <param name="RunVersion">The former <see cref="Assignment.RunVersion"/>.</param>
 /// <param name="Unchanged">The former <see cref="Assignment.Unchanged"/>.</param>
-/// <param name="HasOtherParts">Whether parts were added, removed or renamed since. The addresses of the parts then differ, so
-/// processes of the two versions cannot run side by side.</param>
+/// <param name="HasOtherParts">Whether the update adds, removes or renames parts. The addresses of the parts then differ, so the
+/// two versions cannot run side by side.</param>
 public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, long> Unchanged, bool HasOtherParts)
 {
-    /// <summary>Returns the record for an instance that gets a spec with another run version, or null if it needs none.</summary>
+    /// <summary>
+    /// Records the previous version when an instance is assigned a spec with different runtime settings. Returns null if no
+    /// record is needed.
+    /// </summary>
     public static PreviousRun? After(ComponentTables running, Assignment old, ComponentSpec spec)
     {
-        // With a rollback of the data, all processes stop before the new version starts.
+        // The two versions never run side by side if data rollback is enabled: all old processes stop before the new version
+        // starts.
         if (!(Overlaps(spec) || Overlaps(old.Spec)) || RollsBackData(spec) || RollsBackData(old.Spec))
         {
             return null;
@@ -25,7 +30,10 @@ public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, lo
             : new PreviousRun(old.RunVersion, old.Unchanged, hasOtherParts);
     }
 
-    /// <summary>Returns the previous run version of an instance if the spec starts the same processes, otherwise null.</summary>
+    /// <summary>
+    /// Returns the version number that an instance ran previously, if that version has the same runtime settings as the given
+    /// spec. Otherwise returns null.
+    /// </summary>
     /// <param name="isRollback">If false, only a version that is still running is returned.</param>
     public static long? FindRunVersion(ComponentTables running, ComponentSpec spec, bool isRollback) =>
         running

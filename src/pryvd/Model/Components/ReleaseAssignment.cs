@@ -8,7 +8,7 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class ReleaseAssignment
 {
-    // Cached like the assignments of parts, so that a comparison by reference sees no change.
+    // Caches the derived assignment, so that callers can detect changes by reference equality.
     private static readonly ConditionalWeakTable<Assignment, Assignment> _cache = [];
 
     /// <summary>Returns null if no release hook is due.</summary>

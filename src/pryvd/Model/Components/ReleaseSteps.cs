@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// A release step is a part that runs once and that other parts wait for with <c>done</c>, such as a database migration. During
-/// an update it runs first, like the <c>release</c> hook, while the previous version keeps running.
+/// Helpers for release steps, such as database migrations. A release step is a run-once part on which other parts depend with the
+/// condition <c>done</c>. During an update it runs first, like the <c>release</c> hook, while the previous version keeps running.
 /// </summary>
 public static class ReleaseSteps
 {
@@ -14,6 +14,9 @@ public static class ReleaseSteps
 
     public static bool AreIn(ComponentSpec spec) => spec.Parts.Any(part => part.After.Values.Contains(PartStage.Done));
 
-    /// <summary>Whether something must succeed before a new version starts: a release step or the 'release' hook.</summary>
+    /// <summary>
+    /// Whether the spec has a 'release' hook or a release step, such as a database migration, that must succeed before a new
+    /// version starts.
+    /// </summary>
     public static bool HasRelease(ComponentSpec spec) => AreIn(spec) || spec.Hooks.ContainsKey(HookNames.Release);
 }

@@ -1,10 +1,10 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>Replicated state used to roll back an instance's data with <c>update: { rollback: data }</c>.</summary>
-/// <param name="DataVersion">The version that last used the data, while the assigned version is not yet allowed to start on the
-/// data; otherwise 0.</param>
+/// <param name="DataVersion">The version that last used the data. Nonzero only while the assigned version must wait before
+/// starting on that data.</param>
 /// <param name="Copy">The data snapshot from before the last update, or null.</param>
-/// <param name="ReturnTo">The rollback's target version, while the data is still newer than that version; otherwise 0.</param>
+/// <param name="ReturnTo">The version to roll back to. Nonzero only while the data still has to be rolled back.</param>
 public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long ReturnTo)
 {
     public static readonly RollbackData None = new(0, null, 0);

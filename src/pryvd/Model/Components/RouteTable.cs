@@ -3,7 +3,7 @@ using Pryvd.Model.Networking;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Maps host names to the healthy instances that serve them (T1). It is derived from the replicated state alone, so every node
+/// Maps host names to the healthy instances that serve them. The table is derived only from the replicated state, so every node
 /// can build it without a leader.
 /// </summary>
 public static class RouteTable
@@ -65,7 +65,8 @@ public static class RouteTable
                 continue;
             }
 
-            // A port that is published at chosen addresses of the node is not reachable at the node's private address.
+            // Check whether the port is bound to specific node addresses. Such a port is not reachable at the node's address in
+            // the private network.
             var hasAddress = assignment.Spec.Ports.Any(port => port.Name == route.Port && port.Address.Length > 0);
             GetOrAddTargets(hosts, HostPattern.ForInstance(route.Host, assignment.Instance), route.Path)
                 .Add(
@@ -144,7 +145,7 @@ public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
 /// valid.</param>
 public sealed record RouteTarget(InstanceId Instance, string Node, string Address, int Port, long Generation)
 {
-    /// <summary>Host of the node outside the private network.</summary>
+    /// <summary>The node's regular host name or IP address, as opposed to its address in the private network.</summary>
     public string NodeHost { get; init; } = Address;
 
     /// <summary>True if the port serves HTTPS, as inferred from an HTTPS check on it.</summary>

@@ -17,7 +17,7 @@ public static class RuntimeSpec
         SpecJson.Write(
             RuntimeFieldsOf(spec, withFiles) with
             {
-                // The checks of a part determine when other parts start.
+                // Include each part's health checks, because they determine when dependent parts start.
                 Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
                 // The exact number of followers does not affect how the primary is started.
                 Replicas = Math.Min(spec.Replicas, 2),
@@ -29,13 +29,14 @@ public static class RuntimeSpec
     private static ComponentSpec RuntimeFieldsOf(ComponentSpec spec, bool withFiles) =>
         SpecFields.WithoutHotReloadable(spec) with
         {
-            // The node's firewall follows these two settings while the process runs.
+            // Ignore these two port settings. The node's firewall applies changes to them without restarting the process.
             Ports = [.. spec.Ports.Select(port => port with { Internal = null, Exposure = PortExposure.Default })],
             // An image is identified by its id, not by its name or source file.
             Artifact = spec.Image is null ? spec.Artifact : null,
             Image = spec.Image is { } image ? image with { Name = "" } : null,
-            // File contents can be updated while the process runs, but a container's mount points and writable files are fixed at
-            // start. A change to a file that requires a restart is rolled out like an update.
+            // Include only the file settings that require a restart. File contents can be updated while the process runs, but a
+            // container's mount points and writable files are fixed at start. If a file is configured to restart the process, a
+            // change to it is rolled out like an update.
             Files =
             [
                 .. withFiles ? spec.Files.Where(file => file.OnChange == FileChange.Restart) : [],
@@ -103,8 +104,8 @@ public static class RuntimeSpec
     }
 
     /// <summary>
-    /// Returns the run version for a spec. If the component or one of its instances already has the same runtime settings, their
-    /// run version is reused.
+    /// Returns the version number that identifies the spec's runtime settings. If the component or one of its instances already
+    /// has the same runtime settings, that existing number is reused.
     /// </summary>
     /// <param name="before">The current component, or null if it does not exist.</param>
     /// <param name="version">The spec's new version number, which is returned if nothing matches.</param>

@@ -3,19 +3,19 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The ports at which an instance serves requests, as far as they do not follow from its state. A healthy instance serves at all
-/// its regular ports, and any other instance at none. The exceptions are the ports of a healthy part in an instance that is not
-/// healthy as a whole, and the spare ports of a stand-in.
+/// Lists the serving ports that cannot be inferred from an instance's health. Normally a healthy instance serves on all its
+/// regular ports, and an unhealthy one on none. Two exceptions are listed here: ports of a healthy part in an unhealthy instance,
+/// and spare ports used during a start-first update.
 /// </summary>
-/// <param name="Text">The form in reports and rows: NAME=NUMBER pairs, sorted by name and separated by commas.</param>
+/// <param name="Text">The serialized form: NAME=NUMBER pairs, sorted by name and separated by commas.</param>
 public sealed record ServedPorts(string Text)
 {
     public static readonly ServedPorts None = new("");
 
-    /// <summary>Enough for the maximum number of ports with the longest names.</summary>
+    /// <summary>Maximum text length, enough for the maximum number of ports with the longest allowed names.</summary>
     private const int MaxLength = SpecLimits.Ports * (SpecLimits.PortNameCharacters + 8);
 
-    /// <summary>Reads the text of a report. Text that no valid report contains counts as no port.</summary>
+    /// <summary>Parses the port list from a node report. Invalid text is treated as an empty list.</summary>
     public static ServedPorts Parse(string text) => text.Length is 0 or > MaxLength ? None : new ServedPorts(text);
 
     public static ServedPorts From(IEnumerable<KeyValuePair<string, int>> ports) =>

@@ -13,7 +13,7 @@ public enum Driver
     Container,
 }
 
-/// <summary>What happens to an instance when its node is dead (R3).</summary>
+/// <summary>What happens to an instance when its node is dead.</summary>
 public enum HomePolicy
 {
     /// <summary>The instance waits for its node, which has the only copy of its data.</summary>
@@ -96,12 +96,12 @@ public sealed record PortSpec(string Name, int? Fixed)
 
     public PortExposure Exposure { get; init; }
 
-    /// <summary>The number by which the component file knows the port, or null if the file has none.</summary>
+    /// <summary>The port number specified in the component file, or null if the file specifies none.</summary>
     public int? NamedNumber => Internal ?? Inside ?? Fixed;
 
     /// <summary>
-    /// Whether the port stays open outside the cluster while the private network is on. By default, that is so only for a
-    /// container port that is published at a chosen number or address, as in a compose file.
+    /// Whether the port is reachable from outside the cluster while the private network is enabled. By default, this is true only
+    /// for a container port published on an explicit port number or address, as in a compose file.
     /// </summary>
     public bool IsPublic =>
         Exposure == PortExposure.Default
@@ -153,7 +153,7 @@ public enum CheckKind
     Https,
 }
 
-/// <summary>A health check, which runs on the instance's own node (H1).</summary>
+/// <summary>A health check, which runs on the instance's own node.</summary>
 /// <param name="Port">Name of one of the instance's ports. Empty for process and command checks.</param>
 /// <param name="Path">The HTTP or HTTPS path (2xx or 3xx is healthy), or the gRPC service name. For a process check see
 /// <see cref="RunOnce"/>. Otherwise empty.</param>
@@ -223,13 +223,10 @@ public sealed record ResourceLimits(int CpuMillis, int MemoryMb, int Tasks)
 /// <param name="Not">Negates the constraint.</param>
 public sealed record TagConstraint(string Key, IReadOnlyList<string> Values, bool Not);
 
-/// <summary>
-/// How a node restarts a crashed instance (H5). The delay doubles from the first value up to the last, and enough crashes within
-/// the window count as a crash loop.
-/// </summary>
+/// <summary>How a node restarts a crashed instance. The restart delay doubles after each crash, up to a maximum.</summary>
 /// <param name="FirstDelayMs">Delay before the first restart.</param>
 /// <param name="LastDelayMs">Maximum delay.</param>
-/// <param name="LoopCrashes">Number of crashes within the window that make a crash loop.</param>
+/// <param name="LoopCrashes">Number of crashes within the window that count as a crash loop.</param>
 /// <param name="LoopWindowMs">The window in which crashes are counted.</param>
 /// <param name="Unhealthy">If true, an unhealthy instance is stopped and treated as crashed. Otherwise it is only reported and
 /// removed from routes.</param>
@@ -249,8 +246,8 @@ public sealed record ScheduleSpec(string At, string Zone)
     public const string Utc = "UTC";
 }
 
-/// <summary>A finished run of a scheduled instance.</summary>
-/// <param name="Failure">Why the run failed, or empty if it exited with code 0.</param>
+/// <summary>A finished execution of a scheduled instance.</summary>
+/// <param name="Failure">Why the execution failed, or empty if it exited with code 0.</param>
 public sealed record PastRun(long StartMs, long EndMs, string Failure);
 
 /// <summary>How an instance is stopped.</summary>

@@ -194,8 +194,8 @@ public static partial class SpecRules
         && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
-    /// Returns true if a container path has its own place in the home. A path without a folder name that lies below another data
-    /// path is stored inside that path's folder.
+    /// Returns true if a data path in the container needs its own mount from the instance's data folder. It does not if it has no
+    /// folder name and is nested in another data path, whose folder then stores it.
     /// </summary>
     /// <param name="path">The path in the container.</param>
     /// <param name="all">All data paths.</param>

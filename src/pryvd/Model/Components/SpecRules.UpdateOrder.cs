@@ -3,7 +3,7 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of the key <c>update_order</c>.</summary>
 public static partial class SpecRules
 {
-    /// <summary>Returns why a process of the component cannot have a stand-in, or null if it can.</summary>
+    /// <summary>Returns why the process cannot use the start-first update order, or null if it can.</summary>
     /// <param name="process">A part, or the component itself if it has no parts.</param>
     public static string? FindStartFirstObstacle(ComponentSpec spec, ComponentSpec process)
     {

@@ -9,7 +9,10 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class StandIns
 {
-    /// <summary>The part name of the stand-in of an instance without parts, and the suffix of all other stand-ins.</summary>
+    /// <summary>
+    /// The name suffix of the temporary processes (stand-ins) used in start-first updates. For an instance without parts, this is
+    /// the stand-in's entire part name.
+    /// </summary>
     public const string Name = "stand-in";
 
     /// <summary>Time for proxies on all nodes to reload after the cluster has recorded that a route leads elsewhere.</summary>
@@ -21,14 +24,19 @@ public static class StandIns
     // A port name cannot contain a slash, so the name of a spare port never collides with one.
     private const string SpareSuffix = "/spare";
 
-    // Cached like the assignments of parts, so that a comparison by reference sees no change.
+    // Caches the derived assignments, so that callers can detect changes by reference equality.
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _cache = [];
 
-    /// <summary>Returns one assignment for each process that is replaced start-first.</summary>
+    /// <summary>
+    /// Returns the assignments of the temporary processes for a start-first update, one for each process that uses this update
+    /// order.
+    /// </summary>
     public static IReadOnlyList<Assignment> For(Assignment assignment) =>
         OwnersIn(assignment.Spec).Any() ? _cache.GetValue(assignment, Create) : [];
 
-    /// <summary>Returns the names of the parts that have a stand-in. The name is empty for a component without parts.</summary>
+    /// <summary>
+    /// Returns the names of the parts that use the start-first update order. For a component without parts, the name is empty.
+    /// </summary>
     public static IEnumerable<string> OwnersIn(ComponentSpec spec) =>
         spec.ProcessSpecs.Where(process => process.StartsFirst).Select(process => spec.Parts.Count > 0 ? process.Name : "");
 
@@ -38,7 +46,9 @@ public static class StandIns
 
     public static string NameOf(string part) => part.Length == 0 ? Name : $"{part}.{Name}";
 
-    /// <summary>Returns the part that a stand-in stands in for. Any other name is returned unchanged.</summary>
+    /// <summary>
+    /// Maps the name of a temporary start-first process (stand-in) to the name of its part. Any other name is returned unchanged.
+    /// </summary>
     public static string OwnerOf(string name)
     {
         if (name == Name)
@@ -51,7 +61,9 @@ public static class StandIns
 
     public static InstanceId IdOf(InstanceId owner) => owner with { Part = NameOf(owner.Part) };
 
-    /// <summary>Returns all ports that need a number on the node: the ports of the spec, and the spare ports.</summary>
+    /// <summary>
+    /// Returns all ports that need a number on the node: the spec's ports, plus the spare ports used during start-first updates.
+    /// </summary>
     public static IReadOnlyList<PortSpec> WithSparePorts(ComponentSpec spec)
     {
         if (spec.Ports.Count == 0 || !OwnersIn(spec).Any())
@@ -65,18 +77,18 @@ public static class StandIns
         return [.. spec.Ports, .. spare];
     }
 
-    /// <summary>Returns the regular ports among the numbers that a decision assigns.</summary>
+    /// <summary>Filters the assigned port numbers, excluding the spare ports used during start-first updates.</summary>
     public static IReadOnlyDictionary<string, int> RegularPorts(IEnumerable<KeyValuePair<string, int>> all) =>
         Sorted(all.Where(port => !IsSpare(port.Key)));
 
-    /// <summary>Returns the spare ports among the numbers that a decision assigns.</summary>
+    /// <summary>Filters the assigned port numbers, keeping only the spare ports used during start-first updates.</summary>
     public static IReadOnlyDictionary<string, int> SparePorts(IEnumerable<KeyValuePair<string, int>> all) =>
         all.Any(port => IsSpare(port.Key)) ? Sorted(all.Where(port => IsSpare(port.Key))) : Assignment.NoPorts;
 
     public static int? SparePortOf(Assignment assignment, string port) =>
         assignment.SparePorts.TryGetValue(port + SpareSuffix, out var number) ? number : null;
 
-    /// <summary>Whether the spec gives a process a place where it can write data that outlives the process.</summary>
+    /// <summary>Whether the process has writable persistent storage.</summary>
     public static bool WritesData(ComponentSpec process)
     {
         var readOnly = process.Container.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);

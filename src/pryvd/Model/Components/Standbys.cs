@@ -1,7 +1,7 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Decides which instances have a standby: a complete point-in-time copy of the instance's data on another node (S8).
+/// Decides which instances have a standby: a complete point-in-time copy of the instance's data on another node.
 /// </summary>
 public static class Standbys
 {
@@ -38,7 +38,7 @@ public static class Standbys
     }
 
     /// <summary>
-    /// Returns true if the instance must not get the new version until a copy of its data is retained for a rollback.
+    /// Returns true if the instance's data must be snapshotted for a possible rollback before the instance is updated.
     /// </summary>
     /// <param name="component">The component with the new version.</param>
     /// <param name="assignment">The instance's current assignment.</param>

@@ -29,7 +29,7 @@ public enum StatusReason
     /// </summary>
     FormerFile,
 
-    /// <summary>A template did something that is not allowed, and will fail again regardless of later variable changes.</summary>
+    /// <summary>A template used a forbidden operation. Rendering will keep failing even if variables change.</summary>
     TemplateRefused,
 
     /// <summary>The instance's version was verified.</summary>
@@ -52,10 +52,13 @@ public enum StatusReason
     /// <summary>The instance is healthy, but its configuration is incomplete, so it could not start again after a stop.</summary>
     CannotRestart,
 
-    /// <summary>The instance deletes the data of removed users before it serves data that was restored from a copy.</summary>
+    /// <summary>
+    /// The instance's data was restored from an older copy. The instance is deleting the data of users removed since then, and
+    /// does not serve requests yet.
+    /// </summary>
     DeletingRemovedUsers,
 
-    /// <summary>The instance does not serve, because deleting the data of removed users failed.</summary>
+    /// <summary>The instance does not serve requests, because it failed to delete the data of removed users.</summary>
     RemovedUsersRemain,
 
     /// <summary>The instance keeps its previous configuration, because the reload after a change of its files failed.</summary>

@@ -1,12 +1,14 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Whether a new process starts after or before the process that it replaces stops.</summary>
+/// <summary>Whether an update stops the old process first or starts the new process first.</summary>
 public enum UpdateOrder
 {
-    /// <summary>The file does not say. This acts like <see cref="StopFirst"/>.</summary>
+    /// <summary>The component file specifies no order. Behaves like <see cref="StopFirst"/>.</summary>
     Default,
     StopFirst,
 
-    /// <summary>A stand-in serves while the process is replaced (<see cref="StandIns"/>).</summary>
+    /// <summary>
+    /// A temporary process of the new version serves requests while the old process is replaced (<see cref="StandIns"/>).
+    /// </summary>
     StartFirst,
 }

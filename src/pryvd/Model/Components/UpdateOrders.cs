@@ -4,11 +4,12 @@ namespace Pryvd.Model.Components;
 public static class UpdateOrders
 {
     /// <summary>
-    /// Makes the routed services of a compose project start-first if they write no data. A service that is already running
-    /// stop-first keeps that order, because it may rely on never running twice.
+    /// Sets the start-first update order for compose services that have a route and write no data. An existing stop-first service
+    /// keeps its order, because it may rely on never running twice.
     /// </summary>
-    /// <param name="current">The spec that the cluster has, or null for a new project.</param>
-    /// <param name="isSupported">Whether all nodes support the key. If not, all services are replaced stop-first.</param>
+    /// <param name="current">The spec stored in the cluster, or null for a new project.</param>
+    /// <param name="isSupported">Whether all nodes support the update order setting. If not, all services are replaced
+    /// stop-first.</param>
     public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current, bool isSupported)
     {
         return spec.Parts.Count == 0 ? WithOrder(spec) : spec with { Parts = [.. spec.Parts.Select(WithOrder)] };
@@ -32,7 +33,7 @@ public static class UpdateOrders
         }
     }
 
-    /// <summary>Returns a note for each process whose replacement leaves a host name without a healthy instance.</summary>
+    /// <summary>Returns a message for each process whose update would leave a host name without a healthy instance.</summary>
     public static IEnumerable<string> FindGaps(ComponentTables running, ComponentSpec spec)
     {
         var serving = running.Assignments.ForComponent(spec.Name).Where(running.IsServing).ToList();

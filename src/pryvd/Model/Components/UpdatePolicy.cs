@@ -1,11 +1,11 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>How a new version replaces the previous one (R5, R10).</summary>
+/// <summary>How a new version replaces the previous one.</summary>
 /// <param name="Parallel">Maximum number of instances that are updated at the same time.</param>
-/// <param name="Canary">Number of instances that get the new version first. The others wait until it is verified, or promoted by
-/// an operator.</param>
+/// <param name="Canary">Number of instances that are updated first. The others wait until the new version is verified, or
+/// promoted by an operator.</param>
 /// <param name="HealthyForMs">How long an instance must stay healthy to count as updated.</param>
-/// <param name="DeadlineMs">An instance that is not healthy this long after it got the version has failed.</param>
+/// <param name="DeadlineMs">Time within which an updated instance must become healthy, or it counts as failed.</param>
 /// <param name="Rollback">Whether a failed update is rolled back automatically.</param>
 /// <param name="Verify">The check that must pass on a canary, or null.</param>
 public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, int DeadlineMs, bool Rollback, CheckSpec? Verify)

@@ -53,7 +53,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             .ToList();
         var updated = wanted.Where(assignment => assignment.RunVersion == component.RunVersion).ToList();
 
-        // The update of a component without instances never finishes its stage, so the update must not count as in progress.
+        // A component without instances never counts as updating, because its update would never finish.
         var isInProgress =
             updated.Count < wanted.Count
             || (
@@ -185,7 +185,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
         subset
             .Select(assignment =>
-                // A status that has given up on another version is outdated once the assignment names the running version.
+                // Ignore a status about a failed update if the instance has since been reassigned the version that it is running.
                 running.StatusOf(assignment) is { } status
                 && (status.Reason == StatusReason.GivenUp)
                     != (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)

@@ -78,8 +78,8 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     }
 
     /// <summary>
-    /// Returns false for scheduled and run-once components. The previous version of such a component has already done its work,
-    /// and a rollback must not repeat that work.
+    /// Returns false for scheduled and run-once components. Rolling back such a component would execute its previous version a
+    /// second time.
     /// </summary>
     private static bool RunsContinuously(ComponentSpec spec) => spec.Schedule is null && !RunOnce.AppliesTo(spec);
 }

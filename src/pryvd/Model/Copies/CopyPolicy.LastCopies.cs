@@ -83,8 +83,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if this data copy blocks removing the node unless an explicit flag is passed. Data on an unresponsive node
-    /// cannot be transferred, and a deleted component was abandoned by an operator, so those two cases only cause a warning.
+    /// Returns true if this data copy blocks removing the node unless an explicit flag is passed. Two cases cause only a warning:
+    /// the node is unresponsive, so its data cannot be transferred, or an operator has deleted the component.
     /// </summary>
     public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
         IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;

@@ -66,22 +66,23 @@ public static partial class CopyPolicy
         standbyNode.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>
-    /// Returns true if the standby is complete and matches the instance's current data lineage and standby term.
+    /// Returns true if the standby is complete and still valid: since its last sync, the instance's data has not been replaced
+    /// and the standby node has not been reassigned.
     /// </summary>
     public static bool IsCurrent(Assignment assignment, StandbyCopy? copy) =>
         copy is { IsComplete: true } && copy.Lineage == assignment.History.Lineage && copy.Term == assignment.History.StandbyTerm;
 
     /// <summary>
-    /// Returns true if the standby on a node may be overwritten with the instance's data. The data folder must also pass
-    /// <see cref="MayStartFromHome"/>. The source disk must be verified, because a node restored from an older disk image does
-    /// not know that the standby is newer.
+    /// Returns true if a sync may overwrite the standby on the given node. The instance's data folder must also pass
+    /// <see cref="MayStartFromHome"/>. The sending node must have confirmed that its disk was not restored from an older image,
+    /// because it could otherwise overwrite a newer standby.
     /// </summary>
     public static bool MayOverwriteStandby(Assignment assignment, NodeId standbyNode, bool isDiskVerified) =>
         isDiskVerified && assignment.Standby == standbyNode;
 
     /// <summary>
-    /// Returns true if the instance has standbys, replicas or backups. These would be newer than the instance's data if its node
-    /// were restored from an old disk image.
+    /// Returns true if the instance has standbys, replicas or backups. These may hold newer data than a node that was restored
+    /// from an old disk image.
     /// </summary>
     public static bool MayHaveNewerCopy(ClusterState state, Assignment assignment)
     {

@@ -4,7 +4,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Copies;
 
-/// <content>Decides which copies are retired or deleted, and when.</content>
+/// <summary>Decides when copies of instance data are retired or deleted.</summary>
 public static partial class CopyPolicy
 {
     /// <summary>How long a retired data folder is retained, unless a job or a setting overrides the duration.</summary>
@@ -58,8 +58,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if a machine that was removed from the cluster may delete this data copy after the waiting period, because
-    /// the instance runs elsewhere.
+    /// Returns true if the instance that owns this data copy now runs on another node. A machine that was removed from the
+    /// cluster may then delete the data after a waiting period.
     /// </summary>
     /// <param name="elsewhere">The instances that are healthy on other nodes.</param>
     public static bool IsSuperseded(DataCopy copy, IReadOnlyCollection<string> elsewhere) =>
@@ -340,8 +340,8 @@ public static partial class CopyPolicy
             var servesHere = home is not null && IsLive(context.State, home) && context.State.Running.IsServing(assignment);
             isRetained = !servesHere || MayRollBack(standby, context);
 
-            // A standby from a different data lineage contains writes that the current data lacks, so the standby is retained
-            // until it expires instead of being deleted now.
+            // If the instance's data was replaced after the last sync, the standby contains writes that the current data lacks.
+            // Retain such a standby until it expires instead of deleting it now.
             if (!isRetained && (!IsGood(standby) || standby.Lineage == home!.Lineage))
             {
                 return Deletion(standby);
@@ -363,8 +363,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Deletes an expired data copy, or extends its expiry while the copy may be needed, so that some retention time remains
-    /// after the instance recovers.
+    /// Deletes an expired data copy, unless it may still be needed to recover the instance. In that case the expiry is extended,
+    /// so that the data is also kept for a while after the recovery.
     /// </summary>
     private static RetentionDecision? DecideExpiry(DataCopy copy, RetentionContext context)
     {
@@ -396,7 +396,9 @@ public static partial class CopyPolicy
     private static bool IsFailing(ClusterState state, Assignment assignment) =>
         HasLostHome(state, assignment) || state.Running.StatusOf(assignment)?.State == InstanceState.CrashLoop;
 
-    /// <summary>Returns true if the instance has run successfully since its data was moved from the source folder.</summary>
+    /// <summary>
+    /// Returns true if the instance has been healthy on its new node since its data was moved out of the given folder.
+    /// </summary>
     private static bool HasBeenHealthy(ClusterState state, DataCopy source)
     {
         if (AssignmentOfCopy(state, source) is not { } assignment || assignment.HomeJob < source.Job)

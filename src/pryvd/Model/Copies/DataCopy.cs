@@ -33,7 +33,8 @@ public sealed record DataCopy
     public CopyReason Reason { get; init; }
 
     /// <summary>
-    /// Id of the job that is writing this folder, retired it, or is promoting it from standby to active data. 0 if there is none.
+    /// Id of the job associated with this folder, or 0. That job is writing the folder, has retired it, or is turning it from a
+    /// standby into the active data.
     /// </summary>
     public long Job { get; init; }
 

@@ -8,8 +8,9 @@ public sealed record DataHistory
     public static readonly DataHistory None = new();
 
     /// <summary>
-    /// Log index of the last replacement of the data by a restore, a data rollback, adopt or forget-data; 0 if there was none.
-    /// Lineages are compared for equality only, because indexes can repeat after the cluster was recovered.
+    /// Log index at which the instance's data was last replaced, or 0 if never. Data is replaced by a restore, a data rollback,
+    /// or the commands adopt and forget-data. Compare these values for equality only, because log indexes can repeat after a
+    /// cluster recovery.
     /// </summary>
     public long Lineage { get; init; }
 

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A long-running operation that consists of steps (R9). Any leader can continue it from this record alone.</summary>
+/// <summary>A long-running operation that consists of steps. Any leader can continue the job from this record alone.</summary>
 public sealed record Job
 {
     public const int MaxMessage = 500;
@@ -12,7 +12,9 @@ public sealed record Job
     /// <summary>The node from which a job moves an instance.</summary>
     public static readonly JobField<string> From = JobField.Text("from");
 
-    /// <summary>For how many milliseconds the source node keeps its copy. The default is one day.</summary>
+    /// <summary>
+    /// How long the source node retains the instance's old data after a move, in milliseconds. The default is one day.
+    /// </summary>
     public static readonly JobField<long?> Keep = JobField.OptionalInteger("keep_ms");
 
     /// <summary>The component whose data a job copies into a clone.</summary>
@@ -24,7 +26,7 @@ public sealed record Job
     /// <summary>The kind of operation, such as <c>drain</c>. Its steps are defined in the folder Operations.</summary>
     public required string Kind { get; init; }
 
-    /// <summary>The objects that the job currently has locked against other jobs (O3), such as <c>node/n2</c>.</summary>
+    /// <summary>The objects that this job has locked against other jobs, such as <c>node/n2</c>.</summary>
     public required ImmutableArray<string> Subjects { get; init; }
 
     /// <summary>The job's parameters, and values that steps pass to later steps.</summary>
@@ -55,7 +57,7 @@ public sealed record Job
 
     public T Get<T>(JobField<T> field) => field.Parse(Values.GetValueOrDefault(field.Key, ""));
 
-    /// <summary>Sets a field, or removes it if the field stores the value as absent.</summary>
+    /// <summary>Returns the job with the field set. A value that serializes to an empty string removes the field.</summary>
     public Job With<T>(JobField<T> field, T value)
     {
         var text = field.Format(value);
@@ -110,8 +112,8 @@ public enum JobState
 /// since the decision.
 /// </summary>
 /// <param name="Key">The key of the <see cref="Users.UserName"/>.</param>
-/// <param name="FromGeneration">Generation of the source's assignment.</param>
-/// <param name="ToGeneration">Generation of the target's assignment.</param>
+/// <param name="FromGeneration">Assignment generation of the source instance.</param>
+/// <param name="ToGeneration">Assignment generation of the target instance.</param>
 public sealed record UserHomeChange(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
 {
     /// <summary>

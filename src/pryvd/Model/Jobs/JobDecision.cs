@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A job's decision about an instance, with the versions of the records that the decision is based on (O4).</summary>
+/// <summary>A job's decision about an instance, with the versions of the records that the decision is based on.</summary>
 /// <param name="Instance">An instance that has an assignment.</param>
 /// <param name="Action">One of the action constants of this type.</param>
 /// <param name="Reason">An explanation for operators.</param>

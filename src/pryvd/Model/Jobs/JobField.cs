@@ -3,7 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A typed entry of <see cref="Job.Values"/>. An empty text stands for an absent entry in both directions.</summary>
+/// <summary>
+/// A typed entry of <see cref="Job.Values"/>. A missing entry is read as an empty string, and writing an empty string removes the
+/// entry.
+/// </summary>
 public sealed class JobField<T>(string key, Func<string, T> parse, Func<T, string> format)
 {
     public string Key => key;
@@ -14,8 +17,8 @@ public sealed class JobField<T>(string key, Func<string, T> parse, Func<T, strin
 }
 
 /// <summary>
-/// Declares job fields. Keys and texts must not change, because the API shows them and nodes of another version continue the
-/// same jobs.
+/// Factory methods for job fields. The keys and serialized values must never change, because the API exposes them and a node of
+/// another version may continue the job.
 /// </summary>
 public static class JobField
 {
@@ -25,7 +28,10 @@ public static class JobField
     /// <summary>False is stored as absent.</summary>
     public static JobField<bool> Flag(string key) => new(key, text => text.Length > 0, isSet => isSet ? "yes" : "");
 
-    /// <summary>An absent entry is read as 0. Use <see cref="OptionalInteger"/> if the two differ.</summary>
+    /// <summary>
+    /// Declares an integer field that reads as 0 when missing. Use <see cref="OptionalInteger"/> to distinguish a missing value
+    /// from 0.
+    /// </summary>
     public static JobField<long> Integer(string key) => new(key, text => ParseInteger(text) ?? 0, FormatInteger);
 
     /// <summary>Null is stored as absent.</summary>

@@ -5,8 +5,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Starts a switchover job when a primary must be moved or removed (H3), because its node is draining or the number of replicas
-/// was reduced.
+/// Starts a switchover job when a primary must be moved or removed, because its node is draining or the number of replicas was
+/// reduced.
 /// </summary>
 public static class AutomaticSwitchovers
 {

@@ -7,8 +7,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Makes another replica of an instance its primary without data loss (H3). The primary ends its writes and stops, the replica
-/// catches up, and a single log entry swaps the roles. If anything fails before that entry, the primary starts again.
+/// Promotes another replica of an instance to primary without data loss. The primary finishes its writes and stops, the replica
+/// catches up, and a single log entry swaps the roles. If anything fails before that entry, the old primary is restarted.
 /// </summary>
 public static class SwitchoverJob
 {
@@ -73,7 +73,7 @@ public static class SwitchoverJob
             return StepResult.Done();
         }
 
-        // Release the other replicas once one of them is the primary.
+        // Release the job's locks on the other replicas once the new primary has taken over.
         var result = step.Do(job, input);
         return step == Kind.Steps[^1] && result.Outcome is StepOutcome.Done or StepOutcome.End
             ? StepResult.Done(result.Message) with

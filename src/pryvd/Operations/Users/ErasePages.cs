@@ -5,8 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Splits a node's answer to <see cref="UserEraseJob"/> into pages, because the leader cuts each answer at
-/// <see cref="Job.MaxMessage"/> characters. A line is a time or <see cref="UserEraseJob.DeletedPrefix"/>, followed by a description.
+/// Splits a node's response to <see cref="UserEraseJob"/> into pages, because the leader truncates each response at
+/// <see cref="Job.MaxMessage"/> characters. Each line starts with a timestamp or <see cref="UserEraseJob.DeletedPrefix"/>,
+/// followed by a description.
 /// </summary>
 public static class ErasePages
 {

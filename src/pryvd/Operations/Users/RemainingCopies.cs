@@ -95,8 +95,8 @@ public static class RemainingCopies
         instances.Any(instance => copy.Instance is { } own ? own.First == instance.First : copy.Component == instance.Component);
 
     /// <summary>
-    /// Whether the 'delete' hook covers this replica. The job handles the primary directly; a follower receives the deletion only
-    /// while both replicas are serving.
+    /// Whether the 'delete' hook removes the user's data from this replica. The job runs the hook on the primary. A follower
+    /// replicates the deletion only while both it and the primary are serving.
     /// </summary>
     private static bool IsHandledByHook(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.ServingOf(instance.First) is { } primary

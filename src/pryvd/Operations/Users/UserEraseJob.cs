@@ -9,8 +9,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Deletes all data of a user (S9). The job runs the 'delete' hook in every instance that has stored the user's data, and deletes
-/// the user's backups. A single user cannot be removed from a whole-instance backup or snapshot, so these are only reported with
+/// Deletes all data of a user. The job runs the 'delete' hook in every instance that has stored the user's data, and deletes the
+/// user's backups. A single user cannot be removed from a whole-instance backup or snapshot, so these are only reported with
 /// their expiry times. Each step, and the whole job, can be repeated.
 /// </summary>
 public static class UserEraseJob
@@ -18,7 +18,9 @@ public static class UserEraseJob
     /// <summary>The deleted items, one per line, each as a cluster time in milliseconds and a description.</summary>
     public static readonly JobField<string> Deleted = JobField.Text("deleted");
 
-    /// <summary>The remaining items in the same format, with their expiry time, or 0 if it is unknown.</summary>
+    /// <summary>
+    /// The items that could not be deleted, one per line. Each line has an expiry time (0 if unknown) and a description.
+    /// </summary>
     public static readonly JobField<string> Remains = JobField.Text("remains");
 
     /// <summary>Prefix that marks a line in a node's result as a deleted item. Other lines describe remaining items.</summary>
@@ -42,7 +44,7 @@ public static class UserEraseJob
     /// <summary>A node that is unresponsive for longer than this is skipped.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long to wait for an unresponsive node that has already been assigned work.</summary>
+    /// <summary>How long to wait for an unresponsive node that has already been assigned a job step.</summary>
     private static readonly TimeSpan WorkNodeTimeout = TimeSpan.FromMinutes(2);
 
     public static readonly JobKind Kind = new(
@@ -60,8 +62,8 @@ public static class UserEraseJob
         {
             Kind = Name,
 
-            // Do not lock old user data that another job has already locked. That job deletes the data as soon as the user is
-            // removed.
+            // Skip the lock on the user's old data if another job already holds it. That job deletes the data as soon as the user
+            // is removed.
             Subjects =
             [
                 UserEvent.SubjectOf(component, user.Key),
@@ -99,8 +101,8 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 
-        // Record the removal for each instance, so that a stopped instance deletes the data at its next start. The user's current
-        // instance comes last, because that step also removes the user record and the read replicas.
+        // Record the user's removal for each instance, so that a stopped instance deletes the data at its next start. The user's
+        // current instance comes last, because its entry also removes the user record and the read replicas.
         UserHomeChange[] removal =
         [
             new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0)
@@ -150,7 +152,7 @@ public static class UserEraseJob
     }
 
     /// <summary>
-    /// Deletes the user's backups. The work runs on the leader's node and is restarted by the next leader if that node is lost.
+    /// Deletes the user's backups. This step runs on the leader's node. If that node is lost, the next leader restarts the step.
     /// </summary>
     private static StepResult DeleteBackups(Job job, StepInput input)
     {
@@ -213,7 +215,7 @@ public static class UserEraseJob
 
         if (job.Work is { } work && work.Node != node.Id)
         {
-            // The pending work belongs to a different node, because a node has joined or been removed. Discard the work and start
+            // A node has joined or been removed, so the pending task is assigned to the wrong node. Discard the task and start
             // again.
             return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
         }

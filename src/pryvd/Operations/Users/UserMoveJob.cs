@@ -7,17 +7,17 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Moves one user's data to another instance, using the component's hooks (S2). The data is copied while the user is active, and
-/// the remaining changes are copied while the user's writes are frozen. A single log entry then assigns the new home. Until that
-/// entry, everything can be rolled back.
+/// Moves one user's data to another instance, using the component's hooks. The data is copied while the user is active. The
+/// user's writes are then frozen and the remaining changes are copied. Finally, a single log entry assigns the user to the new
+/// instance. Until that entry, everything can be rolled back.
 /// </summary>
 public static class UserMoveJob
 {
-    /// <summary>The work command that requests the final copy pass, which runs while the user's writes are frozen.</summary>
+    /// <summary>The command that requests the final copy pass. That pass runs while the user's writes are frozen.</summary>
     public const string FinalPass = "last";
 
     /// <summary>
-    /// The position up to which the target has the data, as reported by its hook. The next export starts there.
+    /// The position up to which the target instance has imported the data, as reported by its hook. The next export starts there.
     /// </summary>
     public static readonly JobField<string> Cursor = JobField.Text("mark");
 
@@ -35,13 +35,15 @@ public static class UserMoveJob
     private static readonly JobField<TimeSpan> Frozen = JobField.Duration("frozen_ms");
     private static readonly JobField<long> Passes = JobField.Integer("passes");
 
-    /// <summary>The duration of the previous pass. Without a cursor, the final pass takes just as long.</summary>
+    /// <summary>
+    /// The duration of the previous copy pass. If the hooks report no cursor, the final pass takes equally long.
+    /// </summary>
     private static readonly JobField<TimeSpan> LastPassTime = JobField.Duration("took_ms");
 
     private static readonly JobField<string> Generations = JobField.Text("seen");
     private static readonly JobField<string> AssignmentVersions = JobField.Text("orders");
 
-    /// <summary>The cluster time at which the old copy may be deleted.</summary>
+    /// <summary>The cluster time at which the user's old data may be deleted from the source instance.</summary>
     private static readonly JobField<long> Due = JobField.Integer("due_ms");
 
     /// <summary>
@@ -185,7 +187,7 @@ public static class UserMoveJob
             : job.With(AssignmentVersions, versions).With(Cursor, "");
     }
 
-    /// <summary>Runs one pass to the target and records the target's new cursor.</summary>
+    /// <summary>Runs one copy pass to the target instance and records the new cursor.</summary>
     private static StepResult RunPass(Job job, StepInput input, Assignment target, string command)
     {
         var result = WorkStep.Do(
@@ -215,8 +217,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Runs the 'thaw' hook on the target. The job then locks only the old data in the source, so the user can be backed up,
-    /// removed or moved again.
+    /// Runs the 'thaw' hook on the target instance. Afterwards the job locks only the old data in the source instance, so the
+    /// user can be backed up, removed or moved again.
     /// </summary>
     private static StepResult ThawTarget(Job job, StepInput input)
     {

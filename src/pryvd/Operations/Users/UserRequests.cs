@@ -99,8 +99,8 @@ internal static class UserRequests
     }
 
     /// <summary>
-    /// Rejects a new user if a stopped instance still has to delete a removed user with the same name. That deletion would also
-    /// remove the new user's data.
+    /// Rejects a new user whose name belonged to a removed user, if a stopped instance has not yet deleted the old data. The
+    /// pending deletion would also remove the new user's data.
     /// </summary>
     public static void RequireNoPendingDeletion(ClusterState state, StoredUsers users, AddUsers command)
     {
@@ -121,7 +121,8 @@ internal static class UserRequests
                 )
         )
         {
-            // An instance with lost data has nothing to delete. Data that is restored later is checked then.
+            // Skip an instance whose data is lost, because there is nothing to delete. If the data is restored later, it is
+            // checked at that time.
             if (
                 state.Running.Assignments.ServingOf(group.Key) is { } assignment
                 && (

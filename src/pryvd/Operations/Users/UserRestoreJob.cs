@@ -6,9 +6,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Restores a user's data from a backup, using the component's hooks (S5). The backup is fetched completely before anything is
-/// changed. The user's writes are then frozen while the current data is backed up and replaced. A user who had been removed gets
-/// a home again.
+/// Restores a user's data from a backup, using the component's hooks. The backup is fetched completely before anything is
+/// changed. The user's writes are then frozen while the current data is backed up and replaced. A removed user is assigned to an
+/// instance again.
 /// </summary>
 public static class UserRestoreJob
 {
@@ -57,7 +57,7 @@ public static class UserRestoreJob
     /// <summary>Id of the backup.</summary>
     public static string CopyOf(Job job) => job.Get(Copy);
 
-    /// <summary>Whether the user is unknown to the cluster, so that the component may store no data for the user.</summary>
+    /// <summary>Whether the user is unknown to the cluster. If so, the component might have no data for the user.</summary>
     public static bool MayHaveNoData(Job job) => job.Get(IsNew);
 
     private static StepResult Fetch(Job job, StepInput input)
@@ -110,7 +110,7 @@ public static class UserRestoreJob
         return result.Outcome == StepOutcome.Done ? result with { Message = job.Get(Result) } : result;
     }
 
-    /// <summary>Runs work on the instance's node. Any failure rolls the job back.</summary>
+    /// <summary>Runs a job step on the instance's node. Any failure rolls the job back.</summary>
     private static StepResult RunOnHomeNode(Job job, StepInput input, string action, string description)
     {
         if (

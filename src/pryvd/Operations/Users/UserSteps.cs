@@ -9,7 +9,7 @@ internal static class UserSteps
 {
     private static readonly JobField<long?> Tries = JobField.OptionalInteger("tries");
 
-    /// <summary>Number of retries for work that must succeed.</summary>
+    /// <summary>Number of retries for a job step that must succeed.</summary>
     private const int MaxRetries = 10;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
@@ -29,7 +29,7 @@ internal static class UserSteps
             : null;
     }
 
-    /// <summary>Stops the job's work if it is of the given kind. Returns null if no such work is running.</summary>
+    /// <summary>Stops the job's running task if it performs the given action. Returns null if no such task is running.</summary>
     public static StepResult? StopWork(Job job, StepInput input, string action)
     {
         if (job.Work is not { } work || work.Action != action)
@@ -73,8 +73,8 @@ internal static class UserSteps
             };
 
     /// <summary>
-    /// Runs work that must succeed. Failed work is retried; after the last retry the job halts and waits for an operator. Work on
-    /// a removed node counts as done.
+    /// Runs a task that must succeed, retrying on failure. After the last retry the job halts and waits for an operator. A task
+    /// on a removed node counts as done.
     /// </summary>
     public static StepResult RunRequired(Job job, StepInput input, JobWork task, string description)
     {

@@ -28,8 +28,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     public string Current => AdvertisedFor(Local);
 
     /// <summary>
-    /// The local IP address at which peers reach services on this machine. The configured address is used only if it is assigned
-    /// to this machine, and not if it resolves to loopback or is behind NAT.
+    /// The local IP address at which peers reach services on this machine. The configured address is ignored if it is not
+    /// assigned to this machine (as behind NAT) or resolves to loopback.
     /// </summary>
     public IPAddress Local => IsBound ? options.Listen.Address : _found ??= AddressSelector.Select(null, [], ListAddresses);
 

@@ -15,7 +15,9 @@ internal sealed class LinkHeartbeat(long openedAt)
     /// <summary>How long the sender waits for an acknowledgement.</summary>
     public static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>A message sent this long after the last acknowledgement is certain to be acknowledged.</summary>
+    /// <summary>
+    /// The receiver always acknowledges a message that is sent at least this long after its last acknowledgement.
+    /// </summary>
     private static readonly TimeSpan AckDueAfter = AckInterval + TimeSpan.FromMilliseconds(500);
 
     private long _answeredAt = openedAt;

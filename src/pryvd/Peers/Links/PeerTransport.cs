@@ -111,8 +111,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Registers members that this node must reply to although they are missing from the local Raft configuration. Only the
-    /// latest member of each node is stored, up to the maximum size of a configuration.
+    /// Registers members that are missing from the local Raft configuration but need replies from this node. Only the latest
+    /// member is stored for each node. The total is limited to the maximum size of a configuration.
     /// </summary>
     public void Introduce(IEnumerable<Member> members)
     {
@@ -139,8 +139,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens and closes connections to match the configured and introduced members. An address in the configuration takes
-    /// precedence.
+    /// Opens and closes connections so that they match the Raft configuration plus the additionally registered members. An
+    /// address in the configuration takes precedence.
     /// </summary>
     private void ReconcileLinks()
     {

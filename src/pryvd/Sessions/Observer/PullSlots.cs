@@ -9,7 +9,8 @@ internal sealed class PullSlots
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Slot> _taken = new(StringComparer.Ordinal);
 
-    // Also counts replaced slots: their streams end asynchronously and still use resources that the session disposes.
+    // Number of open streams. Includes replaced streams, which end asynchronously and use the cluster session's resources until
+    // then.
     private int _open;
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _closed;

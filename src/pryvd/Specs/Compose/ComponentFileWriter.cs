@@ -61,7 +61,7 @@ internal sealed class ComponentFileWriter
     public void Add(string key, IEnumerable<(string Key, string Value)> entries) =>
         Map(key, entries.Select(entry => (entry.Key, entry.Value == Yes ? Yes : YamlQuoting.Format(entry.Value))));
 
-    /// <summary>Writes a map in which a key with several values has a list.</summary>
+    /// <summary>Writes a map. A key with several values is written with a list of those values.</summary>
     public void Add(string key, ILookup<string, string> entries) =>
         Map(key, entries.Select(same => (same.Key, OneOrList([.. same.Select(YamlQuoting.Format)]))));
 

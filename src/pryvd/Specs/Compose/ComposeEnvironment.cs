@@ -24,7 +24,7 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>The host name of this machine.</summary>
     public string Machine { get; init; } = "";
 
-    /// <summary>The record of earlier applications of the project.</summary>
+    /// <summary>The record stored when the compose project was previously applied to the cluster.</summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>Lists the files that match an absolute pattern such as <c>/etc/app/*.env</c>, in sorted order.</summary>
@@ -59,7 +59,10 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// </summary>
     public bool IsApplied { get; init; }
 
-    /// <summary>Whether the caller builds the images. A take-over keeps the images that the project is running.</summary>
+    /// <summary>
+    /// Whether the caller builds the images. False when a running compose project is migrated, because its existing images are
+    /// reused.
+    /// </summary>
     public bool BuildsImages => IsApplied && !IsTakenOver;
 
     /// <summary>

@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Infers the folders of a project from its component in the cluster. This is needed for folders that the project's record does
-/// not have: those of version 0.4, and those of a component file that was imported and then applied.
+/// Infers a compose project's data folders from its component in the cluster. Needed for folders that are missing from the stored
+/// project record. Such folders come from version 0.4, or from a component file that was imported and then applied.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
@@ -46,7 +46,9 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
 
     public static bool IsPrivate(string name) => ProjectPath.IsBelow(name, SpecRules.PrivateFolders);
 
-    /// <summary>Describes a folder by its use in the stored versions. Returns null if no version has the folder.</summary>
+    /// <summary>
+    /// Describes how the stored component versions use a data folder. Returns null if no version uses the folder.
+    /// </summary>
     public RecordedFolder? Describe(string name)
     {
         var mounts = MountsByName[name].ToList();
@@ -96,8 +98,11 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         NumericSuffix().Replace(known, "") is var name
         && (name == FolderNames.NameOf(path) || name == path[(path.LastIndexOf('/') + 1)..]);
 
-    /// <summary>Whether a written file exists in the current version without initial content, as after a take-over.</summary>
-    /// <param name="name">The file's path in the home.</param>
+    /// <summary>
+    /// Whether the current component version has this writable file but defines no initial content for it, as after migrating a
+    /// running compose project.
+    /// </summary>
+    /// <param name="name">The file's path in the instance's data folder.</param>
     public bool IsPopulated(string name) =>
         Parts.Any(part => part.Folders.Values.Contains(name))
         && !Parts.Any(part => part.Files.Any(file => file.IsWritten && file.Path == name && file.Template.Length > 0));

@@ -5,8 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Maps the sources of volumes to folders in the home. A source is identified as in compose: a volume by its name in the engine,
-/// and a host folder by its absolute path. A source keeps its folder for ever, and a folder is never given to another source.
+/// Maps each mount source (a volume or host folder) to a subfolder of the instance's data folder. As in compose, a volume is
+/// identified by its engine name and a host folder by its absolute path. The mapping is permanent, and a subfolder is never
+/// reused for another mount source.
 /// </summary>
 internal sealed partial class FolderNames
 {
@@ -20,14 +21,15 @@ internal sealed partial class FolderNames
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
     private readonly HashSet<string> _topNames = new(StringComparer.Ordinal);
 
-    /// <param name="mounted">The sources that the project mounts now.</param>
+    /// <summary>Loads the existing folder mapping.</summary>
+    /// <param name="mounted">The volumes and host folders that the project currently mounts.</param>
     public FolderNames(ComposeEnvironment environment, IReadOnlySet<string> mounted)
     {
         _environment = environment;
         var earlier = environment with { Folder = environment.Record.Folder };
         foreach (var (recorded, folder) in environment.Record.Sources)
         {
-            // A relative path moves with the project's folder, unless the project still mounts it at its old place.
+            // Resolve a relative path against the project's current folder, unless the project still mounts the old location.
             var source = recorded.StartsWith('.') ? environment.Absolute(recorded) : recorded;
             var old = recorded.StartsWith('.') ? earlier.Absolute(recorded) : recorded;
             Set(mounted.Contains(old) && !mounted.Contains(source) ? old : source, folder);
@@ -46,9 +48,10 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Gives a new source its folder: inside the folder of a known source that contains it, or a folder of its own.
+    /// Assigns a data folder to a new volume or host path. If a known host path contains the new path, the folders are nested in
+    /// the same way.
     /// </summary>
-    /// <param name="path">The path from which a name is derived.</param>
+    /// <param name="path">The path from which the folder name is derived.</param>
     public void Add(string source, string path)
     {
         if (_folders.ContainsKey(source))
@@ -75,8 +78,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Moves each source that holds no data of its own into the folder of the source that contains it, because services write
-    /// there through the outer source.
+    /// Nests each host path that has no data of its own inside the data folder of its enclosing host path. Services write to the
+    /// inner path through the enclosing mount.
     /// </summary>
     public void NestUnwritten()
     {
@@ -90,8 +93,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Returns the written sources whose folder is not inside the folder of the source that contains them. This happens when the
-    /// outer source is added later.
+    /// Returns the writable host paths that are stored separately from their enclosing host path. This happens when the enclosing
+    /// path is mounted later.
     /// </summary>
     public IReadOnlyList<string> Displaced() =>
         [
@@ -102,7 +105,8 @@ internal sealed partial class FolderNames
         ];
 
     /// <summary>
-    /// Returns a source as the record and the notes show it: relative to the project's folder if it lies within.
+    /// Formats a mount source for the project record and for notes. A path inside the project folder is made relative to that
+    /// folder.
     /// </summary>
     public string Display(string source)
     {

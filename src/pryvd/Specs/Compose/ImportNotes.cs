@@ -25,7 +25,7 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
         }
     }
 
-    /// <summary>The reasons to stop before the project is applied.</summary>
+    /// <summary>Notes about missing data, which stop the project from being applied.</summary>
     public List<ImportNote> MissingData { get; } = [];
 
     public void Add(ImportNote note) => _notes.Add(note);

@@ -10,7 +10,7 @@ internal static class ImportValidator
 {
     private static readonly ArtifactInfo AnyImage = new(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
 
-    /// <summary>The compose keys from which a component key is derived, where the names differ.</summary>
+    /// <summary>Maps component file keys to the compose keys they come from. Lists only keys whose names differ.</summary>
     private static readonly Dictionary<string, string> ComposeKeys = new(StringComparer.Ordinal)
     {
         ["routes"] = "labels environment",
@@ -59,7 +59,7 @@ internal static class ImportValidator
             var key = words is ["container", var setting, ..] ? setting : words[0];
             string[] sources = [.. ComposeKeys.GetValueOrDefault(key, key).Split(' '), "x-pryvd"];
 
-            // A limit of the whole component is reported at the service that contributes most.
+            // If the component as a whole exceeds a limit, report the error at the service that contributes most.
             var entries = (owner.Count > 0 ? owner : services).SelectMany(service => (service.Value as YamlMap)?.Entries ?? []);
             var cause = sources
                 .SelectMany(source => entries.Where(entry => entry.Key.Value == source).OrderByDescending(SizeOf))

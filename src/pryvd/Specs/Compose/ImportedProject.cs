@@ -22,12 +22,12 @@ public sealed record ImportedProject(
     /// <summary>The names of the services that become parts.</summary>
     public IReadOnlyList<string> Services { get; init; } = [];
 
-    /// <summary>The record to store when the project is applied.</summary>
+    /// <summary>The project record to store when the compose project is applied to the cluster.</summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>
-    /// The data that services would see in compose but not in pryvd, each with the way to keep it. These entries are among the
-    /// notes unless the project is being applied.
+    /// Notes about data that services can see in compose but would lack in pryvd. Each note explains how to preserve the data.
+    /// They are also included in the general notes, unless the project is being applied.
     /// </summary>
     public IReadOnlyList<ImportNote> MissingData { get; init; } = [];
 

@@ -11,7 +11,8 @@ internal sealed partial class PartVolumes
         "to keep the data, use 'pryvd component take-over' where the project runs, or copy it afterwards as docs/import.md explains";
 
     /// <summary>
-    /// A folder that loses more than half of its files, and at least this many, is probably an incomplete copy.
+    /// Minimum number of missing files that suggests an incomplete copy of a folder. More than half of the folder's files must
+    /// also be missing.
     /// </summary>
     private const int MinSuspiciousLoss = 10;
 
@@ -54,7 +55,9 @@ internal sealed partial class PartVolumes
 
     private int RemainingFileCount => SpecLimits.Files - _namedFileCount - _files.Count;
 
-    /// <summary>Whether the user lists the service's bundles, which then replace those of the import.</summary>
+    /// <summary>
+    /// Whether the service lists its own bundles under x-pryvd. These replace the bundles that the import generates.
+    /// </summary>
     private bool HasOwnBundles => (_service.Keys.Peek("x-pryvd") as YamlMap)?.Find("bundles") is not null;
 
     /// <summary>Whether a volume is the socket of a container engine.</summary>
@@ -171,8 +174,8 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Embedded files are readable in an imported component, and their secrets are stored as secrets. Otherwise a bundle is
-    /// closer to compose, because it replaces the image's whole folder.
+    /// Whether to embed the files in the component file instead of using a bundle. Embedded files are readable there, and their
+    /// secrets are stored as cluster secrets. A bundle matches compose better, because it replaces the whole folder in the image.
     /// </summary>
     private bool IsBetterEmbedded(ServiceVolume volume, IReadOnlyList<ProjectFiles.File> files) =>
         volume.IsFile
@@ -241,7 +244,7 @@ internal sealed partial class PartVolumes
         }
     }
 
-    /// <summary>Lets the local files of a data folder travel as a bundle, or reports that they cannot.</summary>
+    /// <summary>Packages a data folder's local files as a bundle, or reports why that is not possible.</summary>
     private void AddLocalFiles(ServiceVolume volume)
     {
         var folder = _folders.RecordOf(volume);
@@ -295,12 +298,14 @@ internal sealed partial class PartVolumes
             return "lies outside the project's folder";
         }
 
-        // A copy of a running database is inconsistent, and a later copy would overwrite the live one.
+        // Do not copy database files. A copy of a running database is inconsistent, and a later copy would overwrite the live
+        // data.
         return content.DatabaseFile.Length > 0 ? $"contains a database ({content.DatabaseFile})" : content.Obstacle;
     }
 
     /// <summary>
-    /// Files that disappear locally are removed in the cluster too, which is wrong for a checkout without the data.
+    /// Warns if many local files are missing, as in a checkout without the data. Files that are missing locally are also deleted
+    /// in the cluster.
     /// </summary>
     private void NoteLostFiles(ServiceVolume volume, LocalContent content)
     {
@@ -325,7 +330,7 @@ internal sealed partial class PartVolumes
 
     private void AddNote(ServiceVolume volume, string advice) => _service.Keys.AddNote(volume.At, "volumes", advice);
 
-    // Devices, sockets and the machine's own settings, which are not the data of an application.
+    // Matches paths of devices, sockets and system settings, which are not application data.
     [GeneratedRegex(
         @"^/(dev|proc|sys|run|var/run|lib/modules|usr/(s?bin|lib|share/zoneinfo))(/|\z)|^/etc/(localtime|timezone|machine-id|hosts|hostname|resolv\.conf|os-release)\z|^/var/log\z|\.sock\z",
         RegexOptions.CultureInvariant

@@ -12,7 +12,7 @@ internal static partial class PlainScalar
 {
     private const int MaxDigits = 128;
 
-    // From these exponents on, floats are written in scientific notation, such as 1e+06 and 1e-05.
+    // Exponent thresholds at which floats switch to scientific notation, such as 1e+06 and 1e-05.
     private const int LargeExponent = 6;
     private const int SmallExponent = -5;
 

@@ -22,7 +22,7 @@ internal sealed class ProjectComponent(
 
     public IReadOnlyList<string> Services => [.. services.Select(service => service.Name)];
 
-    /// <summary>The updated record. Available after <see cref="Write"/>.</summary>
+    /// <summary>The updated project record, which maps volumes to data folders. Available after <see cref="Write"/>.</summary>
     public ProjectRecord Record => _folders.Names.ToRecord();
 
     public string Write()

@@ -28,7 +28,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// <summary>The text of the external files, by the path under which the component references them.</summary>
     public IReadOnlyDictionary<string, string> ExternalFiles => _externalFiles;
 
-    /// <summary>Whether a written file exists locally, but its content could not be embedded.</summary>
+    /// <summary>Whether a file that the service writes to exists locally but could not be embedded in the component.</summary>
     public bool IsLeftBehind(ServiceVolume volume) =>
         environment.IsFile(volume.Source) == true
         && (environment.ReadConfigFile(volume.Source) is null || _skipped.Contains(volume.Source));
@@ -270,7 +270,9 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         /// <summary>Whether the program writes to the file.</summary>
         public bool IsWritten { get; init; }
 
-        /// <summary>Whether the file cannot be embedded and travels as a bundle. Its content is then its path.</summary>
+        /// <summary>
+        /// Whether the file is sent as a bundle because it cannot be embedded. If true, the content field holds the file's path.
+        /// </summary>
         public bool IsBundle { get; init; }
 
         public void Write(ComponentFileWriter component) =>

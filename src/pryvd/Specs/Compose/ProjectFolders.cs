@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files exactly if
-/// they do in compose, and an edited project finds its data wherever compose would find it.
+/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files only when they
+/// also share them in compose, and vice versa. After the project is edited, services find the same data as they would in compose.
 /// </summary>
 internal sealed partial class ProjectFolders
 {
@@ -28,7 +28,7 @@ internal sealed partial class ProjectFolders
     private readonly List<ImportedFolder> _all = [];
     private readonly HashSet<string> _usedNames = new(StringComparer.Ordinal);
 
-    /// <summary>The sources that had a folder before this import.</summary>
+    /// <summary>The volumes and host paths that already had a data folder before this import.</summary>
     private readonly HashSet<string> _known;
 
     /// <summary>The host folders and files that a service writes or has written.</summary>
@@ -89,8 +89,8 @@ internal sealed partial class ProjectFolders
     }
 
     /// <summary>
-    /// Returns the folders that lie inside a volume in compose but elsewhere in the home. Each needs a mount of its own, unless
-    /// another volume of the service covers its path.
+    /// Returns the folders that are nested in a volume in compose, but stored separately in the instance's data folder. Each
+    /// needs its own mount, unless another volume of the service covers its path.
     /// </summary>
     public IEnumerable<(RecordedFolder Folder, string Target)> DisplacedIn(Service service, ServiceVolume volume)
     {
@@ -112,12 +112,16 @@ internal sealed partial class ProjectFolders
         }
     }
 
-    /// <summary>Returns the record of a volume that was added and is not anonymous.</summary>
+    /// <summary>
+    /// Returns the recorded data folder of a volume. The volume must already be added and must not be anonymous.
+    /// </summary>
     public RecordedFolder RecordOf(ServiceVolume volume) => Names.All[SourceOf(volume)];
 
     public void SetRecord(ServiceVolume volume, RecordedFolder folder) => Names.Set(SourceOf(volume), folder);
 
-    /// <summary>Whether the volume's data is already in the cluster, by itself or as part of an outer source.</summary>
+    /// <summary>
+    /// Whether the cluster already stores the volume's data, either directly or inside an enclosing volume or host folder.
+    /// </summary>
     public bool IsKnown(ServiceVolume volume) => _known.Contains(SourceOf(volume)) || ProjectPath.Ancestors(SourceOf(volume)).Any(_known.Contains);
 
     /// <summary>
@@ -132,7 +136,9 @@ internal sealed partial class ProjectFolders
     public bool IsHostMount(ServiceVolume volume) =>
         BelongsToMachine(volume) || (volume is { IsPath: true, IsFile: false, Source: ['/', ..] } && IsConfiguration(volume));
 
-    /// <summary>Whether a host mount shows places in which compose kept data that is now in the home.</summary>
+    /// <summary>
+    /// Whether a host mount exposes an old compose data location. That data is now stored in the instance's data folder.
+    /// </summary>
     public bool ShowsOldData(ServiceVolume volume) =>
         EngineVolumes().IsMatch(volume.Source) || _dataMounts.Exists(mount => ProjectPath.IsBelow(mount.Source, SourceOf(volume)));
 
@@ -140,8 +146,8 @@ internal sealed partial class ProjectFolders
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
 
     /// <summary>
-    /// Reports the folders that the current version writes to and the project no longer mounts. Call this after adding all
-    /// volumes. If a new folder may be meant to have their data, the data counts as missing.
+    /// Reports data folders that the current version writes to but the project no longer mounts. Their data is reported as
+    /// missing if a new folder may be their replacement. Call this after adding all volumes.
     /// </summary>
     public void NoteUnmounted(ComposeSection document)
     {
@@ -206,7 +212,7 @@ internal sealed partial class ProjectFolders
         }
     }
 
-    /// <summary>Names all data folders in file order, each after the folders that contain it.</summary>
+    /// <summary>Assigns names to all data folders in file order, with parent folders before their subfolders.</summary>
     private void AssignNames()
     {
         var bySource = _dataMounts.ToLookup(mount => mount.Source, StringComparer.Ordinal);
@@ -243,7 +249,8 @@ internal sealed partial class ProjectFolders
 
         Names.Add(source, PathOf(volume));
 
-        // An unrecorded folder of this name is the same source under a renamed service.
+        // Reuse an existing folder with this name if the project has no record. It belongs to the same volume, under a renamed
+        // service.
         if (_environment.Record.Sources.Count == 0 && Existing.Describe(Names.All[source].Name) is { } existing)
         {
             Names.Set(source, existing);
@@ -256,8 +263,8 @@ internal sealed partial class ProjectFolders
         !volume.IsPath && (volume.Source.Length == 0 || volume.Source.Contains(':', StringComparison.Ordinal));
 
     /// <summary>
-    /// As in compose, an anonymous volume takes over whatever the service had at its path. Otherwise it is the part's private
-    /// folder, where the data of a volume that the image declares is stored too.
+    /// Returns the data folder name for an anonymous volume. As in compose, the volume reuses any data that the service had at
+    /// the same path. Otherwise it uses the part's private folder, which also stores volumes declared by the image.
     /// </summary>
     private string AnonymousName(Service service, ServiceVolume volume)
     {
@@ -312,7 +319,7 @@ internal sealed partial class ProjectFolders
     )]
     private static partial Regex SystemPaths();
 
-    // The folders in which engines store volumes, and the folders above them.
+    // Matches the folders in which container engines store volumes, and their parent folders.
     [GeneratedRegex(@"^/var(/lib)?\z|/(docker|containers/storage)/volumes(/|\z)|^/var/lib/(docker|containers(/storage)?)\z", RegexOptions.CultureInvariant)]
     private static partial Regex EngineVolumes();
 

@@ -49,8 +49,8 @@ internal sealed class ProjectPorts
     }
 
     /// <summary>
-    /// Drops a port's mappings whose bind addresses differ from those of the first protocol. In pryvd all protocols of a port
-    /// share the same addresses, so these mappings could be exposed more widely than intended.
+    /// Drops port mappings that use different bind addresses than the port's first protocol. pryvd uses the same addresses for
+    /// all protocols of a port, so these mappings could be exposed more widely than intended.
     /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {

@@ -1,28 +1,33 @@
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// What the cluster remembers about an applied compose project. Compose finds data by the name of a volume or by a path, so the
-/// record maps each of these to its folder in the home. Entries are never removed, because the data is not removed either.
+/// The cluster's record of an applied compose project. It maps each volume name and host path to a subfolder of the instance's
+/// data folder. Entries are never removed, because the data is never removed.
 /// </summary>
 /// <param name="Machine">The host name of the machine from which the project was applied.</param>
 /// <param name="Folder">The project's folder on that machine.</param>
-/// <param name="Sources">The folders by source: <c>volume:NAME</c>, an absolute path, or a path in the project's folder.</param>
+/// <param name="Sources">The subfolders, keyed by <c>volume:NAME</c>, an absolute path, or a path in the project's
+/// folder.</param>
 public sealed record ProjectRecord(string Machine, string Folder, IReadOnlyDictionary<string, RecordedFolder> Sources)
 {
     public static readonly ProjectRecord None = new("", "", new Dictionary<string, RecordedFolder>());
 }
 
-/// <summary>The place of a volume or host path in the home.</summary>
-/// <param name="Name">The path in the home.</param>
+/// <summary>The location of a volume or host path within the instance's data folder.</summary>
+/// <param name="Name">The path within the data folder.</param>
 public sealed record RecordedFolder(string Name)
 {
-    /// <summary>Whether a service could ever write to it. Such a source stays data, even if it is later only read.</summary>
+    /// <summary>
+    /// Whether any service has ever had write access to this folder. If so, the folder is still treated as data after it becomes
+    /// read-only.
+    /// </summary>
     public bool IsWritten { get; init; }
 
     public bool IsFile { get; init; }
 
     /// <summary>
-    /// Whether the cluster's data is independent of the local files, as after a take-over. These are then ignored.
+    /// Whether the local files are ignored because the cluster's data is independent of them, as after migrating a running
+    /// compose project.
     /// </summary>
     public bool IsDetached { get; init; }
 
@@ -36,12 +41,14 @@ public sealed record LocalContent(int Files)
 {
     public bool HasLinks { get; init; }
 
-    /// <summary>Why it cannot be sent to the nodes, such as "is larger than 2 GiB"; empty if it can.</summary>
+    /// <summary>
+    /// The reason why the file or folder cannot be sent to the nodes, such as "is larger than 2 GiB". Empty if it can be sent.
+    /// </summary>
     public string Obstacle { get; init; } = "";
 
     /// <summary>A file whose name suggests a private key or passwords; empty if there is none.</summary>
     public string SecretFile { get; init; } = "";
 
-    /// <summary>A file that shows that a database server keeps its data here; empty if there is none.</summary>
+    /// <summary>A file that identifies the folder as a database server's data directory; empty if there is none.</summary>
     public string DatabaseFile { get; init; } = "";
 }

@@ -15,8 +15,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private const int MinSearchLength = 6;
 
     /// <summary>
-    /// Minimum length from which a secret that mixes letters and other characters is matched anywhere in a text, even inside a
-    /// word.
+    /// Secrets of at least this length are matched anywhere in a text, even inside a word, if they mix letters with other
+    /// characters.
     /// </summary>
     private const int MinUnambiguousLength = 8;
 

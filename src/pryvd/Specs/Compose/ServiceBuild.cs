@@ -11,10 +11,10 @@ public sealed record ServiceBuild(string Image, string Context, IReadOnlyList<st
     /// <summary>The text of the Dockerfile, if the compose file contains it.</summary>
     public string? InlineDockerfile { get; init; }
 
-    /// <summary>The platform that the service asks for, such as linux/arm64. Null for that of the nodes.</summary>
+    /// <summary>The service's target platform, such as linux/arm64. Null to use the nodes' platform.</summary>
     public string? Platform { get; init; }
 
-    /// <summary>Equal for builds that produce the same image.</summary>
+    /// <summary>A key that is equal for builds that produce the same image.</summary>
     public string Recipe => string.Join('\0', [Context, InlineDockerfile ?? "", Platform ?? "", .. Options]);
 
     /// <summary>Reads the 'build' key of a service. Returns null if the service has none.</summary>
@@ -69,14 +69,20 @@ public sealed record ServiceBuild(string Image, string Context, IReadOnlyList<st
     private static IEnumerable<string> Each(string option, IEnumerable<string> values) =>
         values.Select(value => $"{option}={value}");
 
-    /// <summary>Compose resolves a Dockerfile in the context, whereas 'docker build' does so only for a URL.</summary>
+    /// <summary>
+    /// Resolves the Dockerfile path relative to the build context, as compose does. 'docker build' does this itself only if the
+    /// context is a URL.
+    /// </summary>
     private static string DockerfilePath(string context, string file)
     {
         var isUrl = context.Contains("://", StringComparison.Ordinal) || context.StartsWith("git@", StringComparison.Ordinal);
         return isUrl || file[0] == '/' ? file : $"{context.TrimEnd('/')}/{file}";
     }
 
-    /// <summary>An argument without a value gets the value of the variable, and is left out if that is not set.</summary>
+    /// <summary>
+    /// Returns the build arguments. An argument without a value uses the variable of the same name, and is omitted if that
+    /// variable is not set.
+    /// </summary>
     private static IEnumerable<string> Arguments(ComposeSection build)
     {
         foreach (var argument in Pairs(build, "args"))

@@ -55,7 +55,7 @@ internal static class ServiceHealth
         health.NoteUnusedKeys("healthcheck.");
     }
 
-    /// <summary>Proxies use HTTPS for a port that has an HTTPS check.</summary>
+    /// <summary>Writes an HTTPS health check for the port, which makes proxies use HTTPS for that port.</summary>
     private static void WriteHttps(Service service, HostRoute route, string port, ComponentFileWriter component)
     {
         var address = route.Host.Split('/', 2);

@@ -60,8 +60,8 @@ internal static class ServiceReader
     }
 
     /// <summary>
-    /// Compose splits a command after it has inserted the variables, so spaces and quotes in a secret affect the arguments. Each
-    /// argument that results from such a secret becomes a secret of its own.
+    /// Splits a command into arguments, and stores each argument that comes from a secret as a separate secret. Compose splits
+    /// after interpolation, so spaces and quotes in a secret can produce several arguments.
     /// </summary>
     private static IReadOnlyList<string> WithSecretsSplit(ComposeSection service, string text, IReadOnlyList<string> arguments)
     {

@@ -118,7 +118,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     private static partial Regex Path();
 }
 
-/// <summary>A host name that leads to a port of a service.</summary>
+/// <summary>A route from a host name to a service port.</summary>
 /// <param name="Host">The host name, optionally with a path, as in <c>example.com/api</c>.</param>
-/// <param name="Port">The port in the container. Null only until the container's default port has been filled in.</param>
+/// <param name="Port">The port in the container. Null until the container's default port has been filled in.</param>
 internal sealed record HostRoute(string Host, int? Port, bool IsHttps = false);

@@ -71,7 +71,7 @@ internal static partial class TraefikRoutes
             return [];
         }
 
-        // A host name that one router protects must not be exposed through another.
+        // If any Traefik router restricts access to a host name, do not expose that name through another router.
         var restricted = routers.Where(router => router.Reason.Length > 0).ToList();
         foreach (var (rule, reason, _) in restricted)
         {

@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The Traefik services that the labels of one container define. Each is a port that routers can lead to.</summary>
+/// <summary>
+/// The Traefik services defined in one container's labels. Each service is a port to which Traefik routers can forward requests.
+/// </summary>
 internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
 {
     private readonly ILookup<string, (string Key, string Value)> _settings = labels

@@ -85,7 +85,7 @@ internal sealed partial class UnitComponent(
 
         if (IsJob && !isScheduled)
         {
-            // An installed unit starts either at boot, or at suspend or shutdown.
+            // Read the [Install] targets to find out whether the unit starts at boot, or at suspend or shutdown.
             var installed = unit.Take("WantedBy", "RequiredBy", "UpheldBy");
             var isAtBoot = timer is null && installed.SelectMany(unit.Tokens).Any(target => !NonBootTarget().IsMatch(target));
             if (timer is null && !isAtBoot && installed.Count > 0)

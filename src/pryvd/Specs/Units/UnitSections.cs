@@ -2,7 +2,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Knows the section in which systemd reads a key. It ignores the key in any other section.</summary>
+/// <summary>Maps each unit key to the section in which it is valid. systemd ignores a key in any other section.</summary>
 internal static class UnitSections
 {
     private static readonly string[] InstallKeys = "WantedBy RequiredBy UpheldBy Alias Also DefaultInstance".Split(' ');

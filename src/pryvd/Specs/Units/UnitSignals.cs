@@ -22,7 +22,10 @@ internal static partial class UnitSignals
     public static string Name(string text) =>
         text.StartsWith("SIG", StringComparison.Ordinal) ? text : $"SIG{Numbers.GetValueOrDefault(text, text)}";
 
-    /// <summary>Whether a command only sends the main process a signal that is valid as a component's stop signal.</summary>
+    /// <summary>
+    /// Whether a command does nothing but send a signal to the main process. The signal must be valid as a component's stop
+    /// signal.
+    /// </summary>
     /// <param name="signal">The signal; null for the default.</param>
     public static bool IsKill(string command, out string? signal)
     {

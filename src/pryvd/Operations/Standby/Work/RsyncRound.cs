@@ -61,8 +61,10 @@ internal sealed class RsyncRound(
     /// </summary>
     public required long LargeListBytes { get; init; }
 
-    /// <summary>Updates and flushes a tree, unless the complete tree is up to date.</summary>
-    /// <returns>The tree to record as complete.</returns>
+    /// <summary>
+    /// Updates a standby directory tree and flushes it to disk. Skips this if the existing standby is up to date.
+    /// </summary>
+    /// <returns>The directory tree to record as the finished standby.</returns>
     /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
     /// <exception cref="IOException">A disk operation failed. The previous standby is still complete.</exception>
     public async Task<CompleteCopy> RunAsync(string tree, CancellationToken cancel)

@@ -21,7 +21,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     /// <summary>Name of the hidden command.</summary>
     public const string Verb = "snapshot-work";
 
-    /// <summary>The exit code of a process whose peer disconnected. The peer's error is then the more informative one.</summary>
+    /// <summary>
+    /// Exit code used when the peer disconnected. In that case the peer's error message explains the failure better.
+    /// </summary>
     public const int Disconnected = 3;
 
     private const string SendMode = "send";
@@ -102,7 +104,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
         {
-            // No file is named: names may be those of users, and this message is stored on all nodes.
+            // Leave file names out of the message. They may contain user names, and the message is stored on all nodes.
             await Console.Error.WriteLineAsync(failure is DiskException disk ? disk.AnonymousMessage : failure.Message);
             const int brokenPipe = 32;
             return failure.HResult == brokenPipe ? Disconnected : 1;
@@ -137,7 +139,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
             ["LC_ALL"] = "C",
             ["DOTNET_EnableDiagnostics"] = "0",
 
-            // Half of the machine's memory, in hexadecimal. The instances need the rest.
+            // Limit the process to half of the machine's memory (in hexadecimal), leaving the rest for the instances.
             ["DOTNET_GCHeapHardLimitPercent"] = "32",
         };
         return new BoundedCommand([.. Executable, Verb, .. arguments], environment, "/") { Timeout = MaxRunTime };

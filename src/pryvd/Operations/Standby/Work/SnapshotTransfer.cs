@@ -33,7 +33,9 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
 {
     private const int BufferBytes = 1 << 20;
 
-    /// <summary>The sender writes a keep-alive every few seconds, so this much silence means that it hangs.</summary>
+    /// <summary>
+    /// The sender is considered hung after this long without data. It normally writes a keep-alive every few seconds.
+    /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Time for the sender to report its own result after the receiver has failed.</summary>
@@ -107,7 +109,7 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
 
     private static async Task ForwardAsync(Stream from, PipeWriter to, CancellationToken cancel)
     {
-        // The first copy ends early if the sender has exited. The receiver's writes must not block then.
+        // Forward the data until the sender exits, then discard the rest so that the receiver's writes do not block.
         await from.CopyToAsync(to, cancel);
         await from.CopyToAsync(Stream.Null, cancel);
     }

@@ -8,19 +8,22 @@ using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Locates and deletes what this node remembers about the last snapshots of its homes.</summary>
+/// <summary>Locates and deletes the state that this node saves about the last snapshot of each local data folder.</summary>
 internal static class SourceStates
 {
-    /// <summary>References keep overwritten data on the disk, so they are not kept longer than this.</summary>
+    /// <summary>
+    /// Maximum age of the reference data saved from the last snapshot. The age is limited because overwritten data uses disk
+    /// space while it is referenced.
+    /// </summary>
     private static readonly TimeSpan MaxReferenceAge = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns the state for the standby of an instance.</summary>
+    /// <summary>Returns the saved snapshot state used to refresh an instance's standby.</summary>
     public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, NameOf(instance));
 
-    /// <summary>Returns the state for a move, which runs beside the standby's rounds.</summary>
-    /// <param name="readsAll">Whether to read all files, even those that the standby's last round has found unchanged.</param>
+    /// <summary>Returns the saved snapshot state for an instance move. A move runs in parallel with standby refreshes.</summary>
+    /// <param name="readsAll">Whether to read all files, even those that the last standby refresh found unchanged.</param>
     public static SourceState CreateForMove(AgentPaths paths, InstanceId instance, long job, bool readsAll)
     {
         var (state, ofStandby) = (Create(paths, NameOfMove(job)), Create(paths, instance));
@@ -41,8 +44,11 @@ internal static class SourceStates
             Prune(context.Self.Paths, sources.Select(assignment => assignment.Instance), jobs.Select(job => job.Id));
         });
 
-    /// <summary>Deletes the states that are no longer needed, and references that are old or take space that is short.</summary>
-    /// <param name="sources">The instances of this node that have a standby.</param>
+    /// <summary>
+    /// Deletes saved snapshot states that are no longer needed. Also deletes a snapshot's reference data if it is old or disk
+    /// space is low.
+    /// </summary>
+    /// <param name="sources">The instances on this node that have a standby.</param>
     /// <param name="jobs">The open jobs.</param>
     public static void Prune(AgentPaths paths, IEnumerable<InstanceId> sources, IEnumerable<long> jobs)
     {

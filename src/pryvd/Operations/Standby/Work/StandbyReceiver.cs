@@ -7,7 +7,7 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>The result of receiving a snapshot.</summary>
-/// <param name="IsNew">False if the complete tree already equals the snapshot, so that no other tree was written.</param>
+/// <param name="IsNew">False if the existing standby already equals the snapshot, so nothing was written.</param>
 internal readonly record struct ReceivedSnapshot(bool IsNew, SnapshotTiming Timing)
 {
     public string Format() => string.Create(CultureInfo.InvariantCulture, $"{IsNew} {Timing.AfterMs} {Timing.PausedMs}");
@@ -22,16 +22,19 @@ internal readonly record struct ReceivedSnapshot(bool IsNew, SnapshotTiming Timi
 }
 
 /// <summary>
-/// Receives a snapshot into a standby. The next tree first catches up with the complete tree on this node, so each change crosses
-/// the network once. The complete tree is only read.
+/// Receives a snapshot into a standby directory tree. The tree is first updated locally from the last finished tree, so each
+/// change crosses the network only once. The finished tree is never modified.
 /// </summary>
-/// <param name="tree">The tree to write.</param>
+/// <param name="tree">The directory tree to write.</param>
 /// <param name="isForced">Whether to write the tree even if nothing has changed.</param>
 internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool isForced)
 {
     private TreeReplica? _target;
 
-    /// <summary>Exists while the tree has changes of an unfinished round, and is therefore ahead of the complete tree.</summary>
+    /// <summary>
+    /// Path of a flag file. It exists while the directory tree contains changes from an unfinished refresh, which are newer than
+    /// the last finished standby.
+    /// </summary>
     private string AheadFlag => $"{folder.Work}/{tree}.ahead";
 
     /// <summary>Receives, verifies and flushes the tree. The caller then records it as complete.</summary>
@@ -79,12 +82,13 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
 
     private TreeReplica Open(string name) => new(folder.TreeOf(name), ManifestOf(name), ProcessTable.BootId);
 
-    /// <param name="complete">The tree whose content the target gets, or null to leave the content as it is.</param>
+    /// <summary>Opens the directory tree that receives the snapshot.</summary>
+    /// <param name="complete">The tree to copy the initial content from, or null to leave the content unchanged.</param>
     private TreeReplica OpenTarget(TreeReplica? complete)
     {
         MountTable.RequireNoMount(folder.TreeOf(tree));
 
-        // Rounds with rsync trust these lists, which will no longer describe the tree.
+        // Invalidate the tree's file lists. They are about to become outdated, and rsync-based refreshes rely on them.
         _ = folder.Open(tree);
         File.Delete(StandbyChangeTracker.CheckedList(folder, tree));
         DurableFile.Delete(folder.FilesOf(tree));
@@ -104,13 +108,16 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
         return _target;
     }
 
-    /// <summary>Starts the tree as a copy that takes no space, where the file system makes that cheap.</summary>
+    /// <summary>
+    /// Creates the new directory tree as a copy-on-write clone of the last finished tree, if the file system can do that cheaply.
+    /// </summary>
     private void ShareBlocks(string complete)
     {
         var path = folder.TreeOf(tree);
         if (FileSystem.KindOf(complete) == FileSystemKind.Btrfs)
         {
-            // If the complete tree is not a subvolume yet, this tree becomes one and is filled by catching up.
+            // If the last finished tree is not a subvolume yet, the new tree is created as a subvolume and the files are copied
+            // into it.
             File.Delete(ManifestOf(tree));
             CopyStore.Delete(path);
             var manifest = ManifestOf(Path.GetFileName(complete));
@@ -130,7 +137,8 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     {
         DurableFile.FlushAll(folder.TreeOf(tree));
 
-        // The list marks the tree as intact. It is empty, so a copy with rsync that starts from this tree compares all files.
+        // Write an empty file list to mark the tree as intact. Because the list is empty, a later rsync from this tree compares
+        // all files.
         File.WriteAllBytes(folder.FilesOf(tree), []);
         File.Delete(folder.TouchedOf(tree));
         File.Delete(AheadFlag);

@@ -74,7 +74,7 @@ internal sealed class StandbyRound(
             return await rsync.RunAsync(tree, cancel);
         }
 
-        // The sender started after this round did, so the snapshot contains every write acknowledged before this time.
+        // The snapshot contains every write acknowledged before this refresh started, because the sender started later.
         var received = ReceivedSnapshot.Parse(result) ?? throw new WorkException($"the receiving process failed: {result}");
         var snapshotTime = Math.Min(clock(), startedAt + received.Timing.AfterMs);
         return received.IsNew || previous is null

@@ -17,14 +17,14 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Periodically refreshes the standbys assigned to this node (S8). Refreshes are not written to the replicated log; the leader
-/// learns each snapshot time from this node's reports.
+/// Periodically refreshes the standbys assigned to this node. Refreshes are not written to the replicated log; the leader learns
+/// each snapshot time from this node's reports.
 /// </summary>
 internal sealed class StandbyScheduler(AgentContext context)
 {
     /// <summary>
-    /// The key that locks a whole instance rather than one of its users. The lock is held during a standby refresh and by work
-    /// that uses the standby.
+    /// Lock key for a whole instance rather than a single user. The lock is held during a standby refresh and during job steps
+    /// that use the standby.
     /// </summary>
     public const string LockKey = "";
 
@@ -34,8 +34,8 @@ internal sealed class StandbyScheduler(AgentContext context)
     private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
 
     /// <summary>
-    /// The cluster time at which each standby was assigned to this node, for assignments made while this loop was running.
-    /// Standby data from before that time is ignored as stale.
+    /// The cluster time at which each standby was assigned to this node. Older standby data is ignored as stale. Assignments made
+    /// before this loop started have no entry.
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
 

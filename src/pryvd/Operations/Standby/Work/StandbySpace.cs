@@ -38,7 +38,7 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         }
         catch (Exception failure) when (failure is WorkException or IOException && tree == folder.Next)
         {
-            // A tree that was opened but is missing means that cloning the complete tree failed for lack of space.
+            // If the directory tree is missing after it was opened, cloning the previous tree failed because the disk was full.
             if (
                 new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
                 || (File.Exists(folder.TouchedOf(tree)) && !Directory.Exists(folder.TreeOf(tree)))

@@ -9,7 +9,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Serves the home of an instance to its standby node.</summary>
+/// <summary>Sends an instance's data folder to the node that stores its standby.</summary>
 internal static class StandbyStream
 {
     /// <summary>
@@ -20,7 +20,9 @@ internal static class StandbyStream
     /// <summary>Prefix added to the standard transfer stream names for standby refreshes.</summary>
     public const string Prefix = "standby-";
 
-    /// <summary>Name of the stream that sends a snapshot. Most other streams of a round serve nodes that run 0.4.</summary>
+    /// <summary>
+    /// Name of the stream that sends a snapshot. Most other standby streams exist only for nodes that run version 0.4.
+    /// </summary>
     public const string Snapshot = Prefix + "snapshot";
 
     public static readonly IReadOnlyList<StreamKind> All =

@@ -2,7 +2,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A local folder that is read in the same way as a home on another node.</summary>
+/// <summary>Exposes a local folder through the same interface as a data folder on another node.</summary>
 /// <param name="name">The name used in messages.</param>
 internal sealed class FolderSource(string name, HomeSourceCommands folder) : IHomeSource
 {

@@ -13,14 +13,14 @@ internal interface ISuccessor
     /// </summary>
     Task ApplyAsync();
 
-    /// <summary>Starts the component immediately. The data folder must already be released to the instance.</summary>
+    /// <summary>Starts the component immediately. The caller must first unblock the instance's data folder.</summary>
     Task StartAsync();
 
     Task WaitUntilHealthyAsync();
 
     /// <summary>
-    /// Deletes the component if it exists, and waits until none of its processes is running or can start. The data folder must
-    /// already be blocked for the instance.
+    /// Deletes the component if it exists, and waits until none of its processes is running or can start. The caller must first
+    /// mark the data folder so that the instance cannot start.
     /// </summary>
     /// <returns>False if no daemon is running on this node. The component then remains in the cluster.</returns>
     Task<bool> RemoveAsync();

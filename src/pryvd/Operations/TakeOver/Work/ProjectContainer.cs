@@ -42,7 +42,8 @@ internal sealed record ProjectContainer(
         var dependencies = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var item in all)
         {
-            // podman-compose does not record dependencies, but it creates them first.
+            // Infer dependencies from the creation order. podman-compose does not record a container's dependencies, but creates
+            // them before the container.
             dependencies.TryAdd(
                 ServiceOf(item),
                 LabelOf(item, DependsOnLabel) is { } dependsOn

@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Detects compose projects that were taken over but run again on this node, because a unit, a cron job or an operator started
-/// them. They serve old data, and writes to them do not reach the cluster.
+/// Detects a compose project that is running again on this node after its migration into the cluster. A systemd unit, a cron job
+/// or an operator may have started it. Such a project serves old data, and its writes do not reach the cluster.
 /// </summary>
 internal sealed class RestartedProjectMonitor(AgentContext context)
 {

@@ -142,7 +142,8 @@ internal sealed class TakeOver(
 
         if (journal.Stage == TakeOverStage.Preparing)
         {
-            // Remove the component last. The component has never run, so the project could safely be restarted first.
+            // Remove the component last. Restarting the compose project before this was safe, because the component has never
+            // run.
             await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
 

@@ -32,7 +32,7 @@ internal sealed class TakeOverFolder(string data)
         return LockFile.TryAcquire(Lock, out _);
     }
 
-    /// <summary>Whether there is a journal that no process is working on.</summary>
+    /// <summary>Whether a take-over journal exists but no process holds the lock.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public bool IsAbandoned()
     {

@@ -21,7 +21,7 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     private readonly Dictionary<InstanceId, long> _userCounts = [];
 
     /// <summary>
-    /// The users and running instances as of the last check that found no work. Checks are skipped until this state changes.
+    /// The users and running instances at the last check that found nothing to do. Checks are skipped until this state changes.
     /// </summary>
     private object? _settledState;
 

@@ -13,7 +13,7 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Performs the node-local steps of per-user backups and restores (S5). The component's hooks export a user's data to a file and
+/// Performs the node-local steps of per-user backups and restores. The component's hooks export a user's data to a file and
 /// import the data again; restic stores the file. Each job's files are retained until the job ends, so that a restarted daemon
 /// can resume.
 /// </summary>

@@ -14,7 +14,7 @@ using Pryvd.Store;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Maintains the read replicas of users' data on this node (S4) by fetching the changes for each replica in turn. Replicas are
+/// Maintains the read replicas of users' data on this node by fetching the changes for each replica in turn. Replicas are
 /// recorded on disk, so that unwanted replicas are deleted even after a restart.
 /// </summary>
 internal sealed class UserReplicator(AgentContext context, LocalStore local)
@@ -115,7 +115,8 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
     /// <summary>Deletes the read replica's data, unless the user has since moved to this instance.</summary>
     private async Task DeleteAsync(UserReplica replica, CancellationToken cancel)
     {
-        // After a power failure, the local state may predate the user's move to this instance.
+        // Catch up with the leader first. After a power failure, the local state may not yet show that the user moved to this
+        // instance.
         if (await context.Session.ReadIndexAsync().WaitAsync(cancel) is null)
         {
             return;

@@ -5,9 +5,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>
-/// Streams a user's data, or the output of the 'verify' hook, to the target node of a user move or to a node with a read replica.
-/// </summary>
+/// <summary>Streams a user's data or the 'verify' hook's output to another node. Used for user moves and read replicas.</summary>
 internal static class UserStreams
 {
     public static readonly StreamKind Export = new(HookNames.Export, (request, cancel) =>

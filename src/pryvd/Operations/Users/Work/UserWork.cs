@@ -7,7 +7,7 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>This node's work for jobs that move or restore a user.</summary>
+/// <summary>Performs the node-local steps of jobs that move or restore a user.</summary>
 internal sealed class UserWork(AgentContext context)
 {
     private const int MaxAttempts = 10;
