@@ -39,7 +39,11 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
         var loss = await AlertAsync("writes_lost");
         Assert.Equal(("critical", "instance/db/0", "pryvd data list db"), (loss.Severity, loss.Subject, loss.Command));
         Assert.Matches($@"^db/0 failed over to n\d after .* Writes between .*; they may still be on {home.Name}\.$", loss.Text);
-        await Until.Holds("the loss is sent", () => Task.FromResult(Messages.Contains(loss.Text, StringComparison.Ordinal)), Timeout);
+        await Until.Holds(
+            "the loss is sent",
+            () => Task.FromResult(Messages.Contains(loss.Text, StringComparison.Ordinal)),
+            Timeout
+        );
 
         await home.StartAsync();
         await Nodes.VotersAsync(3);
@@ -92,7 +96,10 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
     [Trait("Length", "Long")]
     public async Task V7_a_healthy_cluster_that_deploys_moves_and_backs_up_sends_nothing()
     {
-        var minutes = double.Parse(Environment.GetEnvironmentVariable("PRYVD_QUIET_MINUTES") ?? "10", CultureInfo.InvariantCulture);
+        var minutes = double.Parse(
+            Environment.GetEnvironmentVariable("PRYVD_QUIET_MINUTES") ?? "10",
+            CultureInfo.InvariantCulture
+        );
         await Nodes.FormThreeAsync();
 
         // The advice to raise the election timeout depends on the load of the machine.

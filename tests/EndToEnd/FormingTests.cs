@@ -36,7 +36,9 @@ public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.VotersAsync(1);
         var two = (await Nodes[1].CliJson("status")).Ok().Json;
         Assert.Equal(["learner", "voter"], Members(two).Select(m => m.GetProperty("role").GetString()).Order());
-        Assert.Contains(two.GetProperty("notices").EnumerateArray(), n => n.GetString()!.Contains("Only one of the two nodes votes"));
+        Assert.Contains(two.GetProperty("notices").EnumerateArray(), n =>
+            n.GetString()!.Contains("Only one of the two nodes votes")
+        );
 
         (await Nodes[2].JoinAsync(Nodes[1], await TestCluster.TokenAsync(Nodes[1]))).Ok();
         await Nodes.VotersAsync(3);

@@ -101,7 +101,10 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     private static PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input)
     {
         var specs = ComponentRequests.Specs(input.State, request.Files, request.Former);
-        if (specs.Select(spec => DerivedComponents.FindObstacle(input.State, spec)).FirstOrDefault(text => text is not null) is { } obstacle)
+        if (
+            specs.Select(spec => DerivedComponents.FindObstacle(input.State, spec)).FirstOrDefault(text => text is not null) is
+            { } obstacle
+        )
         {
             throw Errors.Conflict(obstacle);
         }
@@ -263,7 +266,11 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     {
         var components = state.Running.Components;
         var derived = SpreadParts.Derive(spec).ToList();
-        foreach (var surplus in SpreadParts.DerivedFrom(state.Running, spec.Name).Where(old => !derived.Exists(item => item.Name == old.Name)))
+        foreach (
+            var surplus in SpreadParts
+                .DerivedFrom(state.Running, spec.Name)
+                .Where(old => !derived.Exists(item => item.Name == old.Name))
+        )
         {
             components = components.SetItem(surplus.Name, surplus with { Deleting = true });
         }

@@ -128,7 +128,11 @@ internal static class DataProtectionAlerts
         where assignment is { Wanted: true, Role: InstanceRole.Follower }
         let problem = ReplicaProblem(state, assignment, nowMs)
         where problem is not null
-        select new Notice(AlertCode.ReplicaMissing, $"instance/{assignment.Instance}", $"The replica {assignment.Instance} {problem}.");
+        select new Notice(
+            AlertCode.ReplicaMissing,
+            $"instance/{assignment.Instance}",
+            $"The replica {assignment.Instance} {problem}."
+        );
 
     private static string? ReplicaProblem(ClusterState state, Assignment follower, long nowMs)
     {

@@ -126,16 +126,28 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
             _ => null,
         };
 
-    private async Task TestNodesAsync(List<Node> nodes, IReadOnlyList<string> ranges, TestNetworkReply reply, ServerCallContext context)
+    private async Task TestNodesAsync(
+        List<Node> nodes,
+        IReadOnlyList<string> ranges,
+        TestNetworkReply reply,
+        ServerCallContext context
+    )
     {
         var (nonce, port) = (RandomNumberGenerator.GetHexString(16), reply.Settings.Port);
         var results = await Task.WhenAll(
-            nodes.Select((node, position) =>
-            {
-                var peers = nodes.Where((_, other) => other != position && Math.Abs(other - position) <= TestedNeighbours);
-                var request = new TestNodeNetworkRequest { Port = port, Nonce = nonce, Peers = { peers.Select(peer => peer.Name) } };
-                return TestNodeAsync(node, request, context);
-            })
+            nodes.Select(
+                (node, position) =>
+                {
+                    var peers = nodes.Where((_, other) => other != position && Math.Abs(other - position) <= TestedNeighbours);
+                    var request = new TestNodeNetworkRequest
+                    {
+                        Port = port,
+                        Nonce = nonce,
+                        Peers = { peers.Select(peer => peer.Name) },
+                    };
+                    return TestNodeAsync(node, request, context);
+                }
+            )
         );
         var answers = nodes.Zip(results, (node, result) => (node.Name, Result: result)).ToList();
         reply.Problems.Add(answers.SelectMany(answer => answer.Result.Problems.Select(problem => $"{answer.Name}: {problem}")));
@@ -194,7 +206,11 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
             {
                 measured = await session
                     .Channels.Client(node.Id.Value, node.Address)
-                    .ReadNetworkAsync(new GetNetworkRequest(), deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: cancel);
+                    .ReadNetworkAsync(
+                        new GetNetworkRequest(),
+                        deadline: DateTime.UtcNow + QueryTimeout,
+                        cancellationToken: cancel
+                    );
             }
         }
         catch (RpcException failure)

@@ -103,7 +103,13 @@ internal static class RunningNotices
             .SelectMany(node => Waiting(state, node, homes[node.Id], downtime.SinceMs(node), nowMs));
     }
 
-    private static IEnumerable<Notice> Waiting(ClusterState state, Node node, IEnumerable<Assignment> all, long downMs, long nowMs)
+    private static IEnumerable<Notice> Waiting(
+        ClusterState state,
+        Node node,
+        IEnumerable<Assignment> all,
+        long downMs,
+        long nowMs
+    )
     {
         var hasSuccessor = all.ToLookup(assignment => HasSuccessor(state, assignment));
         if (hasSuccessor[true].Any())

@@ -16,10 +16,7 @@ internal static class UpgradeNotices
             CommandVersions.Second,
             "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, sources of machines, and updates with canaries, pauses and rollbacks"
         ),
-        (
-            CommandVersions.Third,
-            "failover only to replicas that have all acknowledged writes"
-        ),
+        (CommandVersions.Third, "failover only to replicas that have all acknowledged writes"),
         (
             CommandVersions.Fourth,
             "standbys, alert notifications, and automatic rollback of failed versions even if their file has no 'update' key"

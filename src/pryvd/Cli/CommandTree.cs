@@ -57,9 +57,7 @@ internal static class CommandTree
         (TakeOverRecovery.Verb, globals =>
             globals.HasDaemon ? TakeOverEndVerb.Create(globals) : Verb.LinuxOnly(TakeOverRecovery.Verb)
         ),
-        (HomeSnapshot.Verb, globals =>
-            globals.HasDaemon ? SnapshotHomeVerb.Create(globals) : Verb.LinuxOnly(HomeSnapshot.Verb)
-        ),
+        (HomeSnapshot.Verb, globals => globals.HasDaemon ? SnapshotHomeVerb.Create(globals) : Verb.LinuxOnly(HomeSnapshot.Verb)),
         (HotSource.Verb, globals => globals.HasDaemon ? ChangedBlocksVerb.Create(globals) : Verb.LinuxOnly(HotSource.Verb)),
     ];
 

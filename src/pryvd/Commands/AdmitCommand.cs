@@ -23,7 +23,9 @@ internal static class AdmitCommand
             return Reply.NotFound("the token is unknown; create a new one on a member with 'pryvd token create'");
         }
 
-        if (token.FindRetryingNode(transaction.State.Nodes, command.Node.Name, command.Node.Certificate.KeyHash.Span) is { } known)
+        if (
+            token.FindRetryingNode(transaction.State.Nodes, command.Node.Name, command.Node.Certificate.KeyHash.Span) is { } known
+        )
         {
             return Reply.Ok(known);
         }

@@ -31,7 +31,13 @@ internal static class CloneCommands
 
     private static CommandReply Put(StateTransaction transaction, CloneWrite write)
     {
-        var command = new PutComponent { Writes = { new ComponentWrite { Name = write.Name, SpecJson = write.SpecJson } } };
+        var command = new PutComponent
+        {
+            Writes =
+            {
+                new ComponentWrite { Name = write.Name, SpecJson = write.SpecJson },
+            },
+        };
         return ComponentCommands.Apply(transaction, command, isForJob: true);
     }
 }

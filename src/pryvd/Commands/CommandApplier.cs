@@ -133,7 +133,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
 
         if (!id.IsNone)
         {
-            var isLegacy = reply.Message.Length > 0 && transaction.State.Cluster is not { ClusterVersion: >= CommandVersions.Fifth };
+            var isLegacy =
+                reply.Message.Length > 0 && transaction.State.Cluster is not { ClusterVersion: >= CommandVersions.Fifth };
             transaction.StoreReply(id, isLegacy ? LegacyReplyText.ToLegacy(reply) : reply);
         }
     }

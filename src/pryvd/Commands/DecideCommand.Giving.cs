@@ -112,7 +112,10 @@ internal static partial class DecideCommand
     /// </summary>
     private static Assignment WithReleaseDue(Assignment assignment) =>
         assignment.RunVersion > 1 && assignment.Spec.Hooks.ContainsKey(HookNames.Release)
-            ? assignment with { Release = assignment.RunVersion }
+            ? assignment with
+            {
+                Release = assignment.RunVersion,
+            }
             : assignment;
 
     private static string? FinishHandover(StateTransaction transaction, Decision decision, Assignment old)

@@ -27,7 +27,11 @@ internal static class Deletions
     public static void RemoveIfEmpty(StateTransaction transaction, Component component)
     {
         var running = transaction.State.Running;
-        if (!component.Deleting || running.Assignments.ForComponent(component.Name).Any() || running.DerivedFrom(component.Name).Any())
+        if (
+            !component.Deleting
+            || running.Assignments.ForComponent(component.Name).Any()
+            || running.DerivedFrom(component.Name).Any()
+        )
         {
             return;
         }

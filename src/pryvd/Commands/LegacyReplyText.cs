@@ -12,14 +12,20 @@ public static class LegacyReplyText
     /// <summary>Pairs of current and old wording. If one phrase contains another, the longer phrase must come first.</summary>
     public static readonly IReadOnlyList<(string Current, string Legacy)> Phrases =
     [
-        ("the token is unknown; create a new one on a member with 'pryvd token create'", "the cluster knows no such token; make a new one on a member with pryvd token create"),
+        (
+            "the token is unknown; create a new one on a member with 'pryvd token create'",
+            "the cluster knows no such token; make a new one on a member with pryvd token create"
+        ),
         ("; run 'pryvd token create' on a member to get a new one", "; make a new one on a member with pryvd token create"),
         (" supports command set ", " knows command set "),
         (" is revoked; request a new certificate", " is revoked; ask for a new one"),
         ("; member ids cannot be reused", "; a member id is never used twice"),
         (", which is the cluster's limit", ", which is the most it may have"),
         (", which is the limit allowed", ", which is the most that may be"),
-        (" already exists; a second cluster needs its own nodes and data folders", " exists already; a second one needs nodes and data folders of its own"),
+        (
+            " already exists; a second cluster needs its own nodes and data folders",
+            " exists already; a second one needs nodes and data folders of its own"
+        ),
         (" and can only increase; ", " and only goes up; "),
         (" and epochs can only increase; ", " and epochs only go up; "),
         (", but the decision was based on ", ", decided was from "),
@@ -31,7 +37,10 @@ public static class LegacyReplyText
         ("' is not a valid scope; expected cluster", "' is no scope; it is cluster"),
         ("' is not a valid role; expected auto", "' is no role; it is auto"),
         ("' is not a valid peer address; expected HOST:PORT", "' is no address; it is HOST:PORT"),
-        ("' is not a valid member id; expected 1 to 16 hexadecimal digits other than 0, or nothing for an observer", "' is no member id; it has 1 to 16 hexadecimal digits and is not 0, or is empty for an observer"),
+        (
+            "' is not a valid member id; expected 1 to 16 hexadecimal digits other than 0, or nothing for an observer",
+            "' is no member id; it has 1 to 16 hexadecimal digits and is not 0, or is empty for an observer"
+        ),
         ("' is not a valid node: its name and id may contain only letters", "' is no node: name and id have letters"),
         ("' is not a valid action; expected place", "' is no action; it is place"),
         ("' is not a valid update step; expected promote", "' is no step of an update; it is promote"),
@@ -40,17 +49,29 @@ public static class LegacyReplyText
         ("' is not valid as a user name", "' is no name of a user"),
         (" cannot create a cluster as an observer", " cannot begin a cluster as an observer"),
         ("the command does not specify a command set version", "the command says no version of the command set"),
-        ("there is no cluster yet; create one with 'pryvd init', or join one with 'pryvd join'", "there is no cluster yet; make one with pryvd init, or join one with pryvd join"),
-        ("the command failed with an internal error; nothing was changed. Please report this bug with the daemon's log", "a fault in pryvd keeps this from being done; nothing was changed. The log of the daemon has the details: please report them"),
+        (
+            "there is no cluster yet; create one with 'pryvd init', or join one with 'pryvd join'",
+            "there is no cluster yet; make one with pryvd init, or join one with pryvd join"
+        ),
+        (
+            "the command failed with an internal error; nothing was changed. Please report this bug with the daemon's log",
+            "a fault in pryvd keeps this from being done; nothing was changed. The log of the daemon has the details: please report them"
+        ),
         ("the entry contains no command that this version supports", "the entry holds no command that this version knows"),
         ("a command must contain from 1 to", "a command puts from 1 to"),
         ("a command must hold between 1 and", "a command holds from 1 to"),
         (" is being deleted and can no longer be changed", " is being deleted; nothing of it can be changed any more"),
-        ("apply it again when 'pryvd component list' no longer shows it", "apply it again when pryvd component list no longer shows it"),
+        (
+            "apply it again when 'pryvd component list' no longer shows it",
+            "apply it again when pryvd component list no longer shows it"
+        ),
         (" would lose access to its data, because ", " has data that it would not find again, because "),
         ("parts store their data in separate folders", "parts keep theirs in folders of their own"),
         ("its parts stored the data in separate folders", "parts kept it in folders of their own"),
-        (" is not running, so it cannot be restarted; pryvd component show ", " does not run, so it cannot be restarted; pryvd component show "),
+        (
+            " is not running, so it cannot be restarted; pryvd component show ",
+            " does not run, so it cannot be restarted; pryvd component show "
+        ),
         (" lists the running instances", " shows those that do"),
         ("; 'pryvd component list' lists the components", "; pryvd component list shows those that exist"),
         ("; 'pryvd node list' lists the nodes", "; pryvd node list shows those that exist"),
@@ -62,7 +83,10 @@ public static class LegacyReplyText
         ("Check its state and try again", "Look at it and decide anew"),
         ("check the node's state and try again", "look at the state and propose again"),
         ("it is not a follower, or is supposed to be stopped", "it follows nobody, or shall not run"),
-        (" is not a follower, or its primary has changed in the meantime", " follows nobody, or its primary was changed meanwhile"),
+        (
+            " is not a follower, or its primary has changed in the meantime",
+            " follows nobody, or its primary was changed meanwhile"
+        ),
         (" must first be rolled back to its data from before the update", " must get its data from before the update first"),
         (" must be copied or rolled back first", " must be copied or brought back first"),
         (" does not accept instances: it is ", " takes no instances: it is "),
@@ -70,7 +94,10 @@ public static class LegacyReplyText
         (") is already running for ", ") is under way for "),
         (" jobs are running", " jobs are under way"),
         (" has advanced in the meantime to step ", " has moved on meanwhile, to its step "),
-        ("the job is invalid: it needs a kind, a step and a state", "the command holds no job: it has a kind, a step and a state"),
+        (
+            "the job is invalid: it needs a kind, a step and a state",
+            "the command holds no job: it has a kind, a step and a state"
+        ),
         ("the state of the job has ", "what a job keeps has "),
         (" discovery sources are recorded", " sources are remembered"),
         (" node names are recorded", " names are remembered"),
@@ -83,15 +110,24 @@ public static class LegacyReplyText
         (" reports the tag '", " says tag '"),
         (" cannot change from ", " cannot go from "),
         ("the command contains no valid certificate", "the command holds no valid certificate"),
-        (" is decommissioned; a machine with that name can join again with a new token", " is decommissioned and cannot come back; its name may join again with a new token"),
+        (
+            " is decommissioned; a machine with that name can join again with a new token",
+            " is decommissioned and cannot come back; its name may join again with a new token"
+        ),
         ("' shows its history", "' says how it came to that"),
         (" is not assigned to that node in generation ", " is not held by that node in generation "),
-        (" valid tokens, the maximum; revoke some, or wait until they expire", " tokens that can still be used; revoke some, or wait until they have expired"),
+        (
+            " valid tokens, the maximum; revoke some, or wait until they expire",
+            " tokens that can still be used; revoke some, or wait until they have expired"
+        ),
         ("; to remove that node, decommission it", "; to take that node out, decommission it"),
         (" is waiting for a promotion;", " waits for anything that a person could spare it;"),
         ("' shows its state", "' shows how it is"),
         (" is being tested, or version ", " is tried out, or version "),
-        (" accepts new users now: no healthy instance is on a node that is in service.", " takes new users now: none is healthy on a node that takes something new."),
+        (
+            " accepts new users now: no healthy instance is on a node that is in service.",
+            " takes new users now: none is healthy on a node that takes something new."
+        ),
         ("--to selects one anyway", "--to names one all the same"),
         (" users, which is the limit for one instance", " users, the most that one instance may have"),
         ("the user is not stored in ", "the user does not live in "),
@@ -99,7 +135,10 @@ public static class LegacyReplyText
         (" has been assigned to ", " got a home in "),
         (" has no read-only copy of that user", " keeps no copy of that user"),
         (" variables in one command exceed the limit of ", " variables in one command are more than "),
-        ("store large content in a file and put the file's path in the variable", "keep large content in a file and its place in the variable"),
+        (
+            "store large content in a file and put the file's path in the variable",
+            "keep large content in a file and its place in the variable"
+        ),
         (" has both an encrypted and a plain value; give only one", " has a sealed and a plain value; give one of them"),
         ("; a string needs quotes", "; a text needs quotes"),
         (" must be a string with at most ", " must be a text of at most "),

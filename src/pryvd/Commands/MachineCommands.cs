@@ -35,7 +35,9 @@ internal static class MachineCommands
 
         if (old is null && transaction.State.Sources.Count >= 2 * SourceSetting.MaxSources)
         {
-            return Reply.Conflict($"{transaction.State.Sources.Count} discovery sources are recorded, which is the limit allowed");
+            return Reply.Conflict(
+                $"{transaction.State.Sources.Count} discovery sources are recorded, which is the limit allowed"
+            );
         }
 
         var now = new MachineSource(

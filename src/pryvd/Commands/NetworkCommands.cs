@@ -35,7 +35,10 @@ internal static class NetworkCommands
             );
         }
 
-        if (network is null && transaction.State.Running.Components.Values.FirstOrDefault(DerivedComponents.NeedsNetwork) is { } user)
+        if (
+            network is null
+            && transaction.State.Running.Components.Values.FirstOrDefault(DerivedComponents.NeedsNetwork) is { } user
+        )
         {
             return Reply.Conflict(
                 $"the parts of {user.Name} run on several nodes and need the network; remove 'nodes' from its file and apply it first"

@@ -57,9 +57,7 @@ internal static class NodeTransactionExtensions
         node = found!;
         if (found is null)
         {
-            return Reply.NotFound(
-                $"there is no node '{Clip.To(nameOrId, Names.MaxName)}'; 'pryvd node list' lists the nodes"
-            );
+            return Reply.NotFound($"there is no node '{Clip.To(nameOrId, Names.MaxName)}'; 'pryvd node list' lists the nodes");
         }
 
         return found.IsRemoved

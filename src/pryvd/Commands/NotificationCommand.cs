@@ -26,9 +26,7 @@ internal static class NotificationCommand
 
         if (old is null && transaction.State.Notifications.Count >= 2 * ReceiverSetting.MaxReceivers)
         {
-            return Reply.Conflict(
-                $"{transaction.State.Notifications.Count} receivers are recorded, which is the limit allowed"
-            );
+            return Reply.Conflict($"{transaction.State.Notifications.Count} receivers are recorded, which is the limit allowed");
         }
 
         var now = new NotificationState(
@@ -59,7 +57,9 @@ internal static class NotificationCommand
             return $"a receiver has a name, a problem of at most {NotificationState.MaxErrorLength} characters and at most {NotificationState.MaxOpen} open alerts of at most {Notice.MaxKey} characters";
         }
 
-        return command.Open.DistinctBy(alert => alert.Key).Count() < command.Open.Count ? "the list contains an alert twice" : null;
+        return command.Open.DistinctBy(alert => alert.Key).Count() < command.Open.Count
+            ? "the list contains an alert twice"
+            : null;
     }
 
     /// <summary>Emits an error event only when delivery starts or stops failing.</summary>

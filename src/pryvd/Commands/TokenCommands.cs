@@ -24,9 +24,7 @@ internal static class TokenCommands
         PruneIfFull(transaction);
         if (transaction.State.Tokens.Count >= Limits.Tokens)
         {
-            return Reply.Conflict(
-                $"there are {Limits.Tokens} valid tokens, the maximum; revoke some, or wait until they expire"
-            );
+            return Reply.Conflict($"there are {Limits.Tokens} valid tokens, the maximum; revoke some, or wait until they expire");
         }
 
         EnumNames.TryParseRole(command.Role, out var role);

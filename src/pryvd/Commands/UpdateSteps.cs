@@ -92,7 +92,11 @@ internal static class UpdateSteps
 
         transaction.SetOutcome(component, VersionOutcome.Ran, "");
         var update = component.Update with { Stage = UpdateStage.None };
-        DerivedComponents.Follow(transaction, Change(transaction, component, update, "component.updated", reason), isRollback: false);
+        DerivedComponents.Follow(
+            transaction,
+            Change(transaction, component, update, "component.updated", reason),
+            isRollback: false
+        );
         return null;
     }
 

@@ -17,7 +17,9 @@ internal static class UserReplicaCommand
         {
             if (known is null)
             {
-                return Reply.NotFound($"{Clip.To(command.Component, Names.MaxName)}/{command.To} has no read-only copy of that user");
+                return Reply.NotFound(
+                    $"{Clip.To(command.Component, Names.MaxName)}/{command.To} has no read-only copy of that user"
+                );
             }
 
             RemoveReplica(transaction, known);

@@ -49,9 +49,7 @@ internal static class VarCommands
 
         if (transaction.State.Vars.Find(name) is null)
         {
-            return Reply.NotFound(
-                $"there is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' lists the variables"
-            );
+            return Reply.NotFound($"there is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' lists the variables");
         }
 
         version = VarWrites.Delete(transaction, name);

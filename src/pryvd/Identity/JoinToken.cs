@@ -97,8 +97,7 @@ public sealed class JoinToken
             { Length: > MaxLength } => $"The join token has {text.Length} characters; a token has at most {MaxLength}.",
             _ when segments[0] != Prefix => PrefixError(segments[0]),
             _ when !text.All(IsTokenCharacter) => "The join token contains invalid characters; copy it again, on one line.",
-            _ when !HasExpectedLengths(segments) =>
-                "The join token is incomplete; copy the whole token again.",
+            _ when !HasExpectedLengths(segments) => "The join token is incomplete; copy the whole token again.",
             _ when segments[4] != ChecksumOf(text[..^(ChecksumLength + 1)]) =>
                 "The join token was mistyped (its checksum does not match); copy it again.",
             _ => null,

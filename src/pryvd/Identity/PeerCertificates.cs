@@ -23,7 +23,12 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
     private PeerCheck Check(X509Certificate2? certificate, string use, string? expectedNode) =>
         certificate switch
         {
-            null => new PeerCheck(PeerVerdict.Missing, null, null, "The peer presented no certificate, which is allowed only for a join request."),
+            null => new PeerCheck(
+                PeerVerdict.Missing,
+                null,
+                null,
+                "The peer presented no certificate, which is allowed only for a join request."
+            ),
             _ => CheckTrust(certificate, use) ?? CheckName(certificate, expectedNode) ?? CheckRevocation(certificate),
         };
 

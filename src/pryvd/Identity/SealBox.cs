@@ -71,7 +71,10 @@ internal static class SealBox
         RequireBounded(envelope.Length, headerBytes + MaxPlaintext + TagBytes);
         if (envelope.Length < headerBytes + TagBytes)
         {
-            throw new SealException(SealFault.Truncated, $"The encrypted value is truncated: it has only {envelope.Length} bytes.");
+            throw new SealException(
+                SealFault.Truncated,
+                $"The encrypted value is truncated: it has only {envelope.Length} bytes."
+            );
         }
 
         if (envelope[0] != Version || envelope[1] != kind)

@@ -326,7 +326,13 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     /// Rejects an unusable token early, to avoid the cost of signing a certificate. The authoritative check happens when the
     /// command is applied.
     /// </summary>
-    private static void RequireUsable(ClusterState state, JoinToken token, string name, NodeCertificateRequest request, long nowMs)
+    private static void RequireUsable(
+        ClusterState state,
+        JoinToken token,
+        string name,
+        NodeCertificateRequest request,
+        long nowMs
+    )
     {
         if (!state.Tokens.TryGetValue(token.Id, out var stored) || !token.Matches(stored.Hash.Span))
         {

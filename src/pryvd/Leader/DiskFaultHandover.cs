@@ -30,7 +30,11 @@ internal sealed class DiskFaultHandover(NodeHost host, MemberSession session)
         }
 
         _triedAt = Stopwatch.GetTimestamp();
-        host.Logger.LogWarning("{Heir} was asked to take over leadership from this node: {Trouble}", successor.Name, condition.Text);
+        host.Logger.LogWarning(
+            "{Heir} was asked to take over leadership from this node: {Trouble}",
+            successor.Name,
+            condition.Text
+        );
         await session.Runner.TransferAsync(successor.Member);
     }
 

@@ -86,16 +86,12 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
         var cause = $"the HTTPS components of pryvd {LocalNodeInfo.Version}";
         if (current == recorded)
         {
-            var writes = components.Zip(
-                BuiltInSpecs.Value,
-                (component, spec) =>
-                    new ComponentWrite
-                    {
-                        Name = component.Name,
-                        SpecJson = spec,
-                        IfVersion = component.Version,
-                    }
-            );
+            var writes = components.Zip(BuiltInSpecs.Value, (component, spec) => new ComponentWrite
+                {
+                    Name = component.Name,
+                    SpecJson = spec,
+                    IfVersion = component.Version,
+                });
             await ProposeAsync(cause, envelope => envelope.PutComponent = new PutComponent { Writes = { writes } });
         }
 
@@ -154,7 +150,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
         }
 
         var states = CertificateStatus.Parse(TextOf(Find(state, CertificateStatus.Key))).Select(name => name.State).ToHashSet();
-        return states.Contains(CertificateStatus.NotRouted) && !states.Overlaps([CertificateStatus.Refused, CertificateStatus.Failed]);
+        return states.Contains(CertificateStatus.NotRouted)
+            && !states.Overlaps([CertificateStatus.Refused, CertificateStatus.Failed]);
     }
 
     private static ExtraVar? Find(ClusterState state, string key) => state.Vars.Find(new VarName(VarScope.Cluster, key));

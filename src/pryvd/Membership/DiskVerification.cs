@@ -155,7 +155,9 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
         if (isOld && DataHistories.AreKnown(state))
         {
-            host.Logger.LogWarning("This disk was restored from an old image: a standby is newer than the instance's data on this node");
+            host.Logger.LogWarning(
+                "This disk was restored from an old image: a standby is newer than the instance's data on this node"
+            );
             var command = new RecordOldDisk { NodeId = _self.Value, DiskMs = Math.Max(1, homesMs!.Value) };
             command.Standbys.Add(standbys.ToDictionary(copy => $"{copy.Key}", copy => copy.Value));
             await DataReports.RecordOldDiskAsync(leaderCalls, session, command, cancel);

@@ -17,7 +17,13 @@ public static class NetworkChecks
     private const int MinPrefixBits = 8;
 
     /// <summary>The ranges to try if the operator names none. They avoid the first choices of docker and podman.</summary>
-    public static readonly IReadOnlyList<string> DefaultRanges = ["10.74.0.0/16", "10.174.0.0/16", "100.74.0.0/16", "198.19.0.0/16"];
+    public static readonly IReadOnlyList<string> DefaultRanges =
+    [
+        "10.74.0.0/16",
+        "10.174.0.0/16",
+        "100.74.0.0/16",
+        "198.19.0.0/16",
+    ];
 
     public static IEnumerable<InstancePort> Ports(ClusterState state) =>
         from assignment in state.Running.Assignments.All
@@ -73,6 +79,7 @@ public static class NetworkChecks
 
     private static bool RendersAddress(ComponentSpec process) =>
         process.Files.Any(file =>
-            file is { OnChange: FileChange.Restart, IsText: false } && file.Template.Contains(".address", StringComparison.Ordinal)
+            file is { OnChange: FileChange.Restart, IsText: false }
+            && file.Template.Contains(".address", StringComparison.Ordinal)
         );
 }

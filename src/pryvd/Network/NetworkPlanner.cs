@@ -269,7 +269,9 @@ public sealed class NetworkPlanner
     }
 
     private static IEnumerable<string> KeysOf((PortSpec Port, int Number) item) =>
-        ServicePorts.ProtocolsOf(item.Port).Select(name => string.Create(CultureInfo.InvariantCulture, $"{name} . {item.Number}"));
+        ServicePorts
+            .ProtocolsOf(item.Port)
+            .Select(name => string.Create(CultureInfo.InvariantCulture, $"{name} . {item.Number}"));
 
     /// <summary>Collects the instances behind one service. New connections go to those with the best readiness.</summary>
     private sealed class Candidates(Readiness worst)

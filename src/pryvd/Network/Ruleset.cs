@@ -61,7 +61,8 @@ public static class Ruleset
     private static IEnumerable<TableElement> ChangedElements(NetworkPlan plan, NetworkPlan other) =>
         plan
             .Services.Where(item =>
-                !other.Services.TryGetValue(item.Key, out var targets) || !targets.Active.AsSpan().SequenceEqual(item.Value.Active)
+                !other.Services.TryGetValue(item.Key, out var targets)
+                || !targets.Active.AsSpan().SequenceEqual(item.Value.Active)
             )
             .SelectMany(item => ElementsOf(plan, item.Key, item.Value));
 

@@ -280,7 +280,11 @@ public static class PlanValidator
         var isCopy =
             assignment.Role == InstanceRole.Follower && input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true };
         return ValidateStopped(input, assignment)
-            ?? (assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy ? "its data is on its current node" : null);
+            ?? (
+                assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy
+                    ? "its data is on its current node"
+                    : null
+            );
     }
 
     /// <summary>Returns the reason why the instance may still be running on its node, or null if it cannot be.</summary>
@@ -314,7 +318,10 @@ public static class PlanValidator
     {
         var onNode = input
             .Running.Assignments.On(node)
-            .ToDictionary(assignment => assignment.Instance, assignment => (assignment.Spec.Resources, Ports: assignment.AllPorts));
+            .ToDictionary(
+                assignment => assignment.Instance,
+                assignment => (assignment.Spec.Resources, Ports: assignment.AllPorts)
+            );
         var before = Sum(onNode.Values.Select(item => item.Resources));
         foreach (var decision in decisions)
         {

@@ -35,11 +35,7 @@ internal static class ReleaseGate
     /// </summary>
     private static string? FindPendingRelease(PlanInput input, Component component)
     {
-        if (
-            component.Batch == 0
-            || !component.Update.IsTrial
-            || !RunningInstances(input, component).Any(input.Running.IsServing)
-        )
+        if (component.Batch == 0 || !component.Update.IsTrial || !RunningInstances(input, component).Any(input.Running.IsServing))
         {
             return null;
         }

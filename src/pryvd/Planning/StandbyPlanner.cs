@@ -116,9 +116,7 @@ internal static class StandbyPlanner
             return $"it gets a standby when node {behind.Name} has a newer version";
         }
 
-        return Best(builder, assignment, []) is null
-            ? "no other node can keep a standby of it"
-            : "it will get a standby shortly";
+        return Best(builder, assignment, []) is null ? "no other node can keep a standby of it" : "it will get a standby shortly";
     }
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
@@ -155,7 +153,8 @@ internal static class StandbyPlanner
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
-                    && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) => $"has a different {key} than the instance's node",
+                    && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) =>
+                $"has a different {key} than the instance's node",
             _ => null,
         };
 

@@ -85,7 +85,11 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
         }
 
         // Clear the change time, so that the next scan lists the folder again.
-        return folder with { Changed = 0, Children = [.. children.Values.OrderBy(child => child.Name, StringComparer.Ordinal)] };
+        return folder with
+        {
+            Changed = 0,
+            Children = [.. children.Values.OrderBy(child => child.Name, StringComparer.Ordinal)],
+        };
     }
 
     private void Write(string path, TreeEntry entry)

@@ -42,7 +42,13 @@ internal readonly record struct TreeChange(ChangeKind Kind, string Path, long Of
     public static TreeChange Read(BinaryReader reader, ChangeKind kind, string previousPath, byte[] buffer)
     {
         var path = reader.ReadBoolean() ? previousPath : reader.ReadString();
-        var change = new TreeChange(kind, path, reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt64(), reader.ReadString());
+        var change = new TreeChange(
+            kind,
+            path,
+            reader.Read7BitEncodedInt64(),
+            reader.Read7BitEncodedInt64(),
+            reader.ReadString()
+        );
         if (change.Offset < 0 || change.Length < 0 || (kind == ChangeKind.Write && change.Length > buffer.Length))
         {
             throw new InvalidDataException("The other node sent a malformed change.");

@@ -26,8 +26,9 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
         }
 
         CloseFile();
-        var (parent, name) =
-            change is { Kind: ChangeKind.SetMetadata, Path.Length: 0 } ? (OpenParent(""), ".") : Resolve(change.Path);
+        var (parent, name) = change is { Kind: ChangeKind.SetMetadata, Path.Length: 0 }
+            ? (OpenParent(""), ".")
+            : Resolve(change.Path);
         switch (change.Kind)
         {
             case ChangeKind.Remove:

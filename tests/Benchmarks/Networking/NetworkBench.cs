@@ -23,14 +23,19 @@ internal static class NetworkBench
         var server = state.Running.Assignments.All.First();
         var client = state.Nodes.Active.First(node => node.Id != server.Node).Id;
         var failing = state.Running.Statuses[server.Instance] with { State = InstanceState.Unhealthy };
-        var changed = state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(server.Instance, failing) } };
+        var changed = state with
+        {
+            Running = state.Running with { Statuses = state.Running.Statuses.SetItem(server.Instance, failing) },
+        };
         var (before, after) = (Plan(state, client), Plan(changed, client));
 
         var cpuBefore = Environment.CpuUsage.TotalTime;
         var times = Enumerable.Range(0, Rounds).Select(_ => TimeChange(before, changed, client)).Order().ToList();
         var cpu = (Environment.CpuUsage.TotalTime - cpuBefore) / Rounds;
         int Elements(string script) => script.Split('\n').Count(line => line.EndsWith(','));
-        output.WriteLine($"{Nodes} nodes, {state.Running.Assignments.Count} instances, {Elements(Ruleset.Full(before))} elements");
+        output.WriteLine(
+            $"{Nodes} nodes, {state.Running.Assignments.Count} instances, {Elements(Ruleset.Full(before))} elements"
+        );
         output.WriteLine(
             $"one change in the daemon: {times[Rounds / 2].TotalMilliseconds:F1} ms, {cpu.TotalMilliseconds:F1} ms of CPU, "
                 + $"{Elements(Ruleset.Difference(before, after))} elements deleted or added"
@@ -97,7 +102,11 @@ internal static class NetworkBench
                 AuthorityCertificate = Google.Protobuf.ByteString.Empty,
                 WrappedKeys = Google.Protobuf.ByteString.Empty,
                 RecoveryPublicKey = Google.Protobuf.ByteString.Empty,
-                Network = new PrivateNetwork(Ipv4.Parse("10.74.0.0")!.Value, PrivateNetwork.DefaultPort, PrivateNetwork.DefaultMtu),
+                Network = new PrivateNetwork(
+                    Ipv4.Parse("10.74.0.0")!.Value,
+                    PrivateNetwork.DefaultPort,
+                    PrivateNetwork.DefaultMtu
+                ),
             },
             Nodes = state.Nodes.Active.Aggregate(state.Nodes, (table, node) => table.Put(node with { NetworkKey = node.Name })),
             Running = state.Running with { Components = state.Running.Components.SetItems(components) },

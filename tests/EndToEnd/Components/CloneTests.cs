@@ -110,7 +110,10 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Contains("the new version passed; its update took", passed.Out, StringComparison.Ordinal);
         const string columns = "select count(*) from information_schema.columns where table_name = 'orders'";
         Assert.Equal(("2", "3"), (await SqlAsync("db/0", columns), await SqlAsync("db-rehearsal/0", columns)));
-        Assert.Equal(await SqlAsync("db/0", "select count(*) from orders"), await SqlAsync("db-rehearsal/0", "select count(*) from orders"));
+        Assert.Equal(
+            await SqlAsync("db/0", "select count(*) from orders"),
+            await SqlAsync("db-rehearsal/0", "select count(*) from orders")
+        );
         Assert.Equal(1, (await ShowAsync("db")).Version);
         Assert.NotEqual((await ShowAsync("db")).Instances[0].Node, (await ShowAsync("db-rehearsal")).Instances[0].Node);
     }
@@ -129,7 +132,10 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         );
 
         // The daemon installs firewall rules, which must not reach the machine.
-        Assert.NotEqual(new FileInfo("/proc/self/ns/net").LinkTarget, new FileInfo($"/proc/{Nodes[0].ProcessId}/ns/net").LinkTarget);
+        Assert.NotEqual(
+            new FileInfo("/proc/self/ns/net").LinkTarget,
+            new FileInfo($"/proc/{Nodes[0].ProcessId}/ns/net").LinkTarget
+        );
         TinyImage.Write(Nodes[0].PathOf("tiny.tar"), "localhost/tiny:1");
         (await ApplyAsync(Containers("shop"))).Ok();
         (await ApplyAsync(SingleContainer)).Ok();
@@ -143,11 +149,17 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         const string callNode = "busybox timeout 5 busybox wget -qO- http://host.docker.internal:18464/page";
         Assert.Equal("single", (await InAsync("shop/0/web", callNode)).Ok().Out);
         Assert.NotEqual(0, (await InAsync("test/0/web", callNode)).ExitCode);
-        Assert.Equal("lo", (await InAsync("single-test/0", "busybox ip -o address | busybox awk '{ print $2 }' | busybox uniq")).Ok().Out.Trim());
+        Assert.Equal(
+            "lo",
+            (await InAsync("single-test/0", "busybox ip -o address | busybox awk '{ print $2 }' | busybox uniq")).Ok().Out.Trim()
+        );
         foreach (var (name, page) in new[] { ("test", "stored"), ("single-test", "single") })
         {
             var port = (await ShowAsync(name)).Instances[0].Ports["http"];
-            Assert.Equal(page, engine.RunInNamespace(Busybox, "wget", "-qO-", $"http://{Nodes[0].Listen.Address}:{port}/page").Trim());
+            Assert.Equal(
+                page,
+                engine.RunInNamespace(Busybox, "wget", "-qO-", $"http://{Nodes[0].Listen.Address}:{port}/page").Trim()
+            );
         }
 
         var mixed = $"{Containers("mixed")}  worker: {{ command: [sleep, '1000'] }}\n";

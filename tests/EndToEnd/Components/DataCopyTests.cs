@@ -121,9 +121,10 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         await RestoreAsync(Text((await ListAsync()).Single(copy => Text(copy, "role") == "retired"), "id")!, node, "first");
         Assert.Equal(2, (await File.ReadAllLinesAsync(thaws)).Length);
 
-        Task StateAsync(string state) => Until.Holds($"the instance is {state}", async () =>
-            (await node.Components.GetComponentAsync(new() { Name = "notes" })).Component.Instances[0].State == state
-        );
+        Task StateAsync(string state) =>
+            Until.Holds($"the instance is {state}", async () =>
+                (await node.Components.GetComponentAsync(new() { Name = "notes" })).Component.Instances[0].State == state
+            );
     }
 
     [LabFact("unshare", "nsenter", "mount")]

@@ -31,13 +31,17 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task UndoMistakeAsync(string fileSystem)
     {
         var disk = Own(new LabDisk(2_048, fileSystem: fileSystem));
-        await Nodes.FormAsync([.. "abc".Select(name => new Habitat { Disk = Directory.CreateDirectory($"{disk.Mount}/{name}").FullName })]);
+        await Nodes.FormAsync([
+            .. "abc".Select(name => new Habitat { Disk = Directory.CreateDirectory($"{disk.Mount}/{name}").FullName }),
+        ]);
         (await Nodes[0].CliWithInput(Db, "component", "apply", "-", "--yes")).Ok();
         (await Nodes[0].Cli("user", "add", "ana")).Ok();
         var home = await HomeAsync("db");
         await File.WriteAllTextAsync($"{home}/user-ana", "personal");
         await File.WriteAllTextAsync($"{home}/table", "rows");
-        await HistoryAsync("has the table", folder => File.Exists($"{folder}/table") && File.ReadAllText($"{folder}/table") == "rows");
+        await HistoryAsync("has the table", folder =>
+            File.Exists($"{folder}/table") && File.ReadAllText($"{folder}/table") == "rows"
+        );
 
         // A round that is under way may be dated before a write that it contains, so wait for one that finds no change.
         var writtenAt = DateTimeOffset.UtcNow;
@@ -46,8 +50,14 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
         );
         var before = Now();
         await File.WriteAllTextAsync($"{home}/table", "dropped");
-        await HistoryAsync("has the mistake", folder => File.Exists($"{folder}/table") && File.ReadAllText($"{folder}/table") == "dropped");
-        Assert.Contains("the history of db/0", (await Nodes[0].Cli("user", "erase", "ana", "--yes")).Ok().Out, StringComparison.Ordinal);
+        await HistoryAsync("has the mistake", folder =>
+            File.Exists($"{folder}/table") && File.ReadAllText($"{folder}/table") == "dropped"
+        );
+        Assert.Contains(
+            "the history of db/0",
+            (await Nodes[0].Cli("user", "erase", "ana", "--yes")).Ok().Out,
+            StringComparison.Ordinal
+        );
         Output.WriteLine((await Nodes[0].Cli("data", "list")).Ok().Out);
 
         (await Nodes[0].Cli("component", "clone", "db", "earlier", "--at", before)).Ok();
@@ -63,7 +73,11 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal("dropped", await File.ReadAllTextAsync($"{home}/table"));
 
         disk.LeaveMegabytes(400);
-        await Until.Holds("history has given way", async () => (await ListAsync("db", "history")).Count == 0, TimeSpan.FromMinutes(2));
+        await Until.Holds(
+            "history has given way",
+            async () => (await ListAsync("db", "history")).Count == 0,
+            TimeSpan.FromMinutes(2)
+        );
         Assert.True(Assert.Single(await ListAsync("db", "standby")).GetProperty("complete").GetBoolean());
     }
 
@@ -72,7 +86,9 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Nodes.FormOneAsync();
         (await Nodes[0].Cli("backup", "setup", Directory.CreateDirectory(Nodes[0].PathOf("backups")).FullName)).Ok();
-        (await Nodes[0].CliWithInput(Db.Replace("1s", "none", StringComparison.Ordinal), "component", "apply", "-", "--yes")).Ok();
+        (
+            await Nodes[0].CliWithInput(Db.Replace("1s", "none", StringComparison.Ordinal), "component", "apply", "-", "--yes")
+        ).Ok();
         var home = await HomeAsync("db");
         await File.WriteAllTextAsync($"{home}/table", "rows");
         (await Nodes[0].Cli("backup", "create", "db/0")).Ok();

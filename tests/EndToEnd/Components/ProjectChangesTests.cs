@@ -88,7 +88,11 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         File.CreateSymbolicLink($"{folder}/web/index", "/html/page");
         (await Apply(folder, "'./web:/html:ro', 'up:/html/up', './data/db:/db'", "up: ")).Ok();
         await Run("echo picture >/html/up/file; echo row >/db/file");
-        Assert.Contains("0 changed", (await Apply(folder, "'./web:/html:ro', 'up:/html/up', './data/db:/db'", "up: ")).Ok().Out, StringComparison.Ordinal);
+        Assert.Contains(
+            "0 changed",
+            (await Apply(folder, "'./web:/html:ro', 'up:/html/up', './data/db:/db'", "up: ")).Ok().Out,
+            StringComparison.Ordinal
+        );
 
         await File.WriteAllTextAsync($"{folder}/web/page", "hello ");
         const string edited = "'./web:/html:ro', 'uploads:/html/up', './data:/all:ro'";
@@ -100,7 +104,11 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         var stopped = await Apply(other, "'./pg:/db'", "");
         Assert.Equal(1, stopped.ExitCode);
         Assert.Contains("./pg", stopped.Error, StringComparison.Ordinal);
-        Assert.Contains($"last applied from {folder}", (await Apply(other, "'./pg:/db'", "", "--without-data")).Ok().Error, StringComparison.Ordinal);
+        Assert.Contains(
+            $"last applied from {folder}",
+            (await Apply(other, "'./pg:/db'", "", "--without-data")).Ok().Error,
+            StringComparison.Ordinal
+        );
 
         async Task<CommandResult> Apply(string from, string mounts, string volumes, params string[] more)
         {
@@ -111,7 +119,8 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
             return await Nodes[0].Cli(["component", "apply", $"{from}/compose.yaml", "--yes", "--timeout", "120s", .. more]);
         }
 
-        async Task<string> Run(string script) => (await PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "exec", "docker/web", "sh", "-c", script])).Ok().Out;
+        async Task<string> Run(string script) =>
+            (await PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "exec", "docker/web", "sh", "-c", script])).Ok().Out;
     }
 
     private async Task<ContainerEngine> StartAsync()

@@ -57,7 +57,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
                 $"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {DeadTimeout.TotalSeconds} s",
                 took
             );
-            Assert.True(took <= DeadTimeout + Margin, $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms");
+            Assert.True(
+                took <= DeadTimeout + Margin,
+                $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms"
+            );
             await SwitchOverAsync(database, isDrained: false);
             await SwitchOverAsync(database, isDrained: true);
         }

@@ -61,16 +61,14 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : ClusterTest(ou
                 async () => await ReadAsync(page, $"RegExp(String.raw`{pattern}`).test(document.body.innerText)") == "true",
                 Timeout
             );
-            await Until.Holds($"the rows of {location} fit a width of {width}", async () =>
-                await ReadAsync(
+            await Until.Holds($"the rows of {location} fit a width of {width}", async () => await ReadAsync(
                     page,
                     """
                     [...document.querySelectorAll('.row > :is(.b, .c, .d)')].every(cell => cell.scrollWidth <= cell.clientWidth + 1)
                       && [...document.querySelectorAll('.row')].map(row => row.getBoundingClientRect())
                         .every((box, index, all) => index === 0 || Math.abs(box.top - all[index - 1].bottom) <= 1)
                     """
-                ) == "true"
-            );
+                ) == "true");
             if (Environment.GetEnvironmentVariable("PRYVD_SCREENSHOTS") is { } folder)
             {
                 await page.ScreenshotAsync(Path.Combine(folder, $"{name}-{location.Split('/')[0]}-{width}.png"));

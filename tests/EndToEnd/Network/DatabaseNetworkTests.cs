@@ -72,7 +72,10 @@ public sealed class DatabaseNetworkTests(ITestOutputHelper output) : NetworkTest
         var clients = await StartClientsAsync();
         (await Nodes[0].Cli("node", "cordon", "n4")).Ok();
         string[] write = ["psql", "postgres://postgres:hush@postgres.internal", "-c", $"create table t as select '{Word}'::text"];
-        Assert.Equal(0, await CaptureAsync(HostOf((await PrimaryAsync("postgres")).Node), () => Task.FromResult(Lab.Run(3, write))));
+        Assert.Equal(
+            0,
+            await CaptureAsync(HostOf((await PrimaryAsync("postgres")).Node), () => Task.FromResult(Lab.Run(3, write)))
+        );
 
         for (var round = 0; round < Rounds; round++)
         {
@@ -137,7 +140,10 @@ public sealed class DatabaseNetworkTests(ITestOutputHelper output) : NetworkTest
         {
             await Until.Holds(
                 $"all replicas of {component} are in sync",
-                async () => (await InstancesAsync(component, Observer)).All(i => i.State == "healthy" && (i.InSync || i.Role == "primary")),
+                async () =>
+                    (await InstancesAsync(component, Observer)).All(i =>
+                        i.State == "healthy" && (i.InSync || i.Role == "primary")
+                    ),
                 Timeout,
                 Poll
             );

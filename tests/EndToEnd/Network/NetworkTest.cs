@@ -61,7 +61,11 @@ public abstract class NetworkTest(ITestOutputHelper output, int nodes) : Cluster
 
     protected async Task<IReadOnlyList<Instance>> InstancesAsync(string component, Harness.Node? node = null)
     {
-        var request = new GetComponentRequest { Name = component, Mode = new ReadMode { Stale = true } };
+        var request = new GetComponentRequest
+        {
+            Name = component,
+            Mode = new ReadMode { Stale = true },
+        };
         return (await (node ?? Nodes[0]).Components.GetComponentAsync(request)).Component.Instances;
     }
 
@@ -112,7 +116,11 @@ public abstract class NetworkTest(ITestOutputHelper output, int nodes) : Cluster
         var last = "";
         try
         {
-            await Until.Holds($"the output is '{expected}'", async () => (last = (await command()).Trim()) == expected, interval: Poll);
+            await Until.Holds(
+                $"the output is '{expected}'",
+                async () => (last = (await command()).Trim()) == expected,
+                interval: Poll
+            );
         }
         finally
         {

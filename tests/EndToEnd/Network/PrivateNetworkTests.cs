@@ -66,7 +66,9 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         await client.WaitUntilWaitingAsync();
         var disabledAt = ClientLog.Now;
         (await Nodes[0].Cli("network", "disable", "--yes")).Ok();
-        await Until.Holds("connections end with the network", () => Task.FromResult(client.Errors(disabledAt, ClientLog.Waiting).Count > 0));
+        await Until.Holds("connections end with the network", () =>
+            Task.FromResult(client.Errors(disabledAt, ClientLog.Waiting).Count > 0)
+        );
         const string traces = "nft list tables | grep pryvd; ip -o link | grep pryvd; cat /etc/hosts";
         await WaitForOutputAsync("127.0.0.1 localhost", () => Task.FromResult(Lab.Run(home, "sh", "-c", traces)));
         await Nodes.SameDigestAsync();
@@ -124,7 +126,10 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         Lab.Network.Readdress(1, "10.77.0.12/24");
         await Until.Holds(
             "the tunnel of n3 follows the new address of n2",
-            () => Task.FromResult(Lab.Run(2, "wg", "show", "pryvd0", "endpoints").Contains("10.77.0.12:", StringComparison.Ordinal)),
+            () =>
+                Task.FromResult(
+                    Lab.Run(2, "wg", "show", "pryvd0", "endpoints").Contains("10.77.0.12:", StringComparison.Ordinal)
+                ),
             Timeout,
             Poll
         );

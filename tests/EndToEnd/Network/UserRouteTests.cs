@@ -30,7 +30,8 @@ public sealed class UserRouteTests(ITestOutputHelper output) : NetworkTest(outpu
         await Nodes.FormAsync(Lab.HabitatOf(0));
         var (node, log) = (Nodes[0], Nodes[0].PathOf("requests"));
         File.SetUnixFileMode(Path.GetFullPath(node.PathOf("..")), (UnixFileMode)0b111_101_101);
-        const string certificate = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -keyout /dev/stdout 2>/dev/null | cat";
+        const string certificate =
+            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -keyout /dev/stdout 2>/dev/null | cat";
         await File.WriteAllTextAsync(node.PathOf("https.pem"), Shell.Run("sh", "-c", certificate));
         await File.WriteAllTextAsync(node.PathOf("server.py"), Server);
         (await node.Cli("var", "set", "https.email=ops@example.com")).Ok();

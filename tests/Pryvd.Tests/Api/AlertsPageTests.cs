@@ -19,8 +19,7 @@ public sealed partial class AlertsPageTests
             .Select(code =>
                 $"| `{code.Name}` | {code.Kind.Word()} | {code.Severity.Word()} | {code.Meaning} | `{CommandOf(code)}` |\n"
             );
-        var expected = Table()
-            .Replace(File.ReadAllText(Page), _ => Head + string.Concat(rows));
+        var expected = Table().Replace(File.ReadAllText(Page), _ => Head + string.Concat(rows));
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_ALERTS") == "1")
         {
             File.WriteAllText(Page, expected);

@@ -44,7 +44,9 @@ public sealed class FrontDoorVarsTests
 
         await SetAsync(node, "https.behind", "10.0.0.0/8 192.0.2.1 fd00::/8");
 
-        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => SetAsync(node, "https.behind", "10.0.0.0/8,10.1.0.1"));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () =>
+            SetAsync(node, "https.behind", "10.0.0.0/8,10.1.0.1")
+        );
     }
 
     private static async Task SetAsync(TestNode node, string key, string text) =>

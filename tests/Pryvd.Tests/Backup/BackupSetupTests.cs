@@ -27,7 +27,9 @@ public sealed class BackupSetupTests : IAsyncLifetime
     [ResticFact]
     public async Task A_setup_that_the_cluster_rejects_creates_nothing()
     {
-        _daemon.On<SetVarsRequest>(_ => throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "n2 supports command set 1 only"));
+        _daemon.On<SetVarsRequest>(_ =>
+            throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "n2 supports command set 1 only")
+        );
         var refused = await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"));
         Assert.Contains("n2 knows", refused.Error.ToString(), StringComparison.Ordinal);
         Assert.False(Path.Exists(_folder.In("place")));

@@ -188,7 +188,10 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Equal("", await Applied("second", "first"));
         Assert.Equal("+ secret DB_PASSWORD_3 of web", await Applied("second", "third"));
         Assert.Equal("- secret DB_PASSWORD of web", await Applied("third"));
-        Assert.Equal(["DB_PASSWORD_2", "MAIL_TOKEN", "BY_HAND", "DB_PASSWORD_9", "compose.project", "DB_PASSWORD_3"], set.Select(item => item.Key));
+        Assert.Equal(
+            ["DB_PASSWORD_2", "MAIL_TOKEN", "BY_HAND", "DB_PASSWORD_9", "compose.project", "DB_PASSWORD_3"],
+            set.Select(item => item.Key)
+        );
         Assert.Contains(
             "${var.DB_PASSWORD_3}",
             daemon.RequestsOf<ApplyComponentsRequest>()[^1].Files[0].Yaml,

@@ -216,9 +216,7 @@ public sealed class ContextTests : IAsyncLifetime
     public async Task A_context_learns_the_other_nodes_and_uses_them_but_never_a_node_of_another_cluster()
     {
         // All host names lead to the same daemon, which plays a different node each time.
-        var tools = await SshAsync(
-            "\nHost n1.example\n  Include " + _home.In("n1") + "\nHost *"
-        );
+        var tools = await SshAsync("\nHost n1.example\n  Include " + _home.In("n1") + "\nHost *");
         var status = new StatusReply
         {
             ClusterId = "one",

@@ -39,7 +39,14 @@ public sealed class PointInTimeTests
     [InlineData(450, 300, 400L)]
     public void The_newest_fixed_copy_that_had_not_been_replaced_is_chosen(long timeMs, long replacedMs, long? expected)
     {
-        CopyInfo[] copies = [Copy("history", 100), Copy("history", 200), Copy("retired", 400), Copy("standby", 800), Copy("home", 900)];
+        CopyInfo[] copies =
+        [
+            Copy("history", 100),
+            Copy("history", 200),
+            Copy("retired", 400),
+            Copy("standby", 800),
+            Copy("home", 900),
+        ];
 
         Assert.Equal(expected, PointInTime.Choose(PointInTime.Candidates(copies, []), "db/0", timeMs, replacedMs)?.TimeMs);
     }

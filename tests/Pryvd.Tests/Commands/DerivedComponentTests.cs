@@ -150,7 +150,11 @@ public sealed class DerivedComponentTests
     public void After_any_changes_the_copies_match_their_component_unless_it_is_on_trial(int seed)
     {
         var random = new Random(seed);
-        var specs = (from nodes in Enumerable.Range(1, 3) from version in "123" select SpreadPartsTests.Shop(nodes, $"{version}")).ToArray();
+        var specs = (
+            from nodes in Enumerable.Range(1, 3)
+            from version in "123"
+            select SpreadPartsTests.Shop(nodes, $"{version}")
+        ).ToArray();
         Grow();
         for (var round = 0; round < 60; round++)
         {
@@ -204,7 +208,9 @@ public sealed class DerivedComponentTests
         {
             var decision = ComponentCommandBuilder.Decision(_records, "place", component, ordinal, $"n{node}");
             Assert.Empty(Apply(ComponentCommandBuilder.Decide(decision)).Refused);
-            Assert.Empty(Apply(ComponentCommandBuilder.Status($"id{node}", _records.Assigned(component, ordinal), "healthy")).Refused);
+            Assert.Empty(
+                Apply(ComponentCommandBuilder.Status($"id{node}", _records.Assigned(component, ordinal), "healthy")).Refused
+            );
         }
     }
 
@@ -231,5 +237,6 @@ public sealed class DerivedComponentTests
 
     private CommandReply Put(ComponentSpec spec) => Apply(ComponentCommandBuilder.Put(spec));
 
-    private CommandReply Apply(CommandEnvelope command) => _records.Apply(command.At(_nowMs += UpdatePolicy.Default.HealthyForMs));
+    private CommandReply Apply(CommandEnvelope command) =>
+        _records.Apply(command.At(_nowMs += UpdatePolicy.Default.HealthyForMs));
 }

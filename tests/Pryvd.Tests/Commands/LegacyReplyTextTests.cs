@@ -39,7 +39,11 @@ public sealed class LegacyReplyTextTests
         var sources = string.Concat(
             ((string[])["Commands", "Model"])
                 .SelectMany(folder =>
-                    Directory.EnumerateFiles(Path.Combine(Repository.Root, "src/pryvd", folder), "*.cs", SearchOption.AllDirectories)
+                    Directory.EnumerateFiles(
+                        Path.Combine(Repository.Root, "src/pryvd", folder),
+                        "*.cs",
+                        SearchOption.AllDirectories
+                    )
                 )
                 .Where(path => Path.GetFileNameWithoutExtension(path) != nameof(LegacyReplyText))
                 .Select(File.ReadAllText)

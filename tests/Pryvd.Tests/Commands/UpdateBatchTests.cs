@@ -71,7 +71,11 @@ public sealed class UpdateBatchTests
     private static ComponentSpec Worker(string command) => ComponentCommandBuilder.Spec("worker") with { Command = [command] };
 
     private static ComponentSpec Db(string command) =>
-        Worker(command) with { Name = "db", Update = UpdatePolicy.Default with { Rollback = false } };
+        Worker(command) with
+        {
+            Name = "db",
+            Update = UpdatePolicy.Default with { Rollback = false },
+        };
 
     private Component Get(string name) => _records.State.Running.Components[name];
 

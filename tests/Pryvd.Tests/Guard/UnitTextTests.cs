@@ -13,7 +13,12 @@ public sealed class UnitTextTests
     public void The_value_of_a_variable_is_not_expanded_again(string key, string text, string value, string written) =>
         Assert.Equal(
             $"{key}={written}",
-            StartRequestBuilder.UnitLine(key, text, new Dictionary<string, string> { ["A"] = value }, new Dictionary<string, string>())
+            StartRequestBuilder.UnitLine(
+                key,
+                text,
+                new Dictionary<string, string> { ["A"] = value },
+                new Dictionary<string, string>()
+            )
         );
 
     [Theory]

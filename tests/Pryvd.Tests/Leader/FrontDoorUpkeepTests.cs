@@ -31,7 +31,10 @@ public sealed class FrontDoorUpkeepTests
             await PutAsync(FrontDoorFile.Proxy, 2);
         }
 
-        await node.Vars.SetVarsAsync(TestCalls.Set("cluster", FrontDoorFile.FingerprintKey, $"\"{recorded}\""), TestCalls.WithDeadline);
+        await node.Vars.SetVarsAsync(
+            TestCalls.Set("cluster", FrontDoorFile.FingerprintKey, $"\"{recorded}\""),
+            TestCalls.WithDeadline
+        );
         try
         {
             await new FrontDoorUpkeep((MemberSession)node.Session, TimeProvider.System).RunAsync(State());

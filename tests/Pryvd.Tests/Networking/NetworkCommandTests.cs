@@ -91,7 +91,9 @@ public sealed class NetworkCommandTests
         var running = world.State.Running;
         Assert.Equal(
             NetworkChecks.Restarts(world.State),
-            running.Assignments.All.Where(a => a.IsRestartPending(running.Components[a.Instance.Component])).Select(a => a.Instance)
+            running
+                .Assignments.All.Where(a => a.IsRestartPending(running.Components[a.Instance.Component]))
+                .Select(a => a.Instance)
         );
     }
 
@@ -136,7 +138,11 @@ public sealed class NetworkCommandTests
     [InlineData("ports: { a: 80 }\nroutes: { a.example/admin: { port: a, private: true } }", "whole host name")]
     [InlineData("networks: ['a b']", "not a valid name of a network")]
     public void A_contradictory_file_is_rejected(string keys, string expected) =>
-        Assert.Contains(expected, $"{Assert.Single(Files.Read($"component: a\ncommand: [a]\n{keys}").Faults)}", StringComparison.Ordinal);
+        Assert.Contains(
+            expected,
+            $"{Assert.Single(Files.Read($"component: a\ncommand: [a]\n{keys}").Faults)}",
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("203.0.113.5", true)]
@@ -151,7 +157,16 @@ public sealed class NetworkCommandTests
         var world = new NetworkWorld(isOn: false);
         world.Run(Web, "n2");
         var address = host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:7411" : $"{host}:7411";
-        world.Ok(Make.Envelope(e => e.ReportNode = new() { NodeId = "id2", Address = address, CommandVersion = 5 }));
+        world.Ok(
+            Make.Envelope(e =>
+                e.ReportNode = new()
+                {
+                    NodeId = "id2",
+                    Address = address,
+                    CommandVersion = 5,
+                }
+            )
+        );
         Assert.Equal(isPublic, Pryvd.Api.NetworkAlerts.Collect(world.State).Any(alert => alert.Code.Name == "port_exposed"));
         Assert.Equal(isPublic, Pryvd.Api.NetworkAlerts.NoteFor(world.State, Files.One(Web)) is not null);
         world.Ok(NetworkWorld.Set());

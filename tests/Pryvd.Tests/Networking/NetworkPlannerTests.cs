@@ -97,7 +97,11 @@ public sealed class NetworkPlannerTests
             _world.Records.Apply(
                 random.Next(3) == 0
                     ? ComponentCommandBuilder.Decide(change)
-                    : ComponentCommandBuilder.Status(assignment.Node.Value, assignment, random.Next(4) == 0 ? "unhealthy" : "healthy")
+                    : ComponentCommandBuilder.Status(
+                        assignment.Node.Value,
+                        assignment,
+                        random.Next(4) == 0 ? "unhealthy" : "healthy"
+                    )
             );
             var difference = Ruleset.Difference(plan, plan = _world.Plan());
             Assert.DoesNotContain($"{_world.AddressOf("other.internal")} ", difference, StringComparison.Ordinal);

@@ -200,7 +200,13 @@ public sealed class AlertLifecycleTests
     {
         var state = StateOf("restore_untested");
         var repository = state.Vars.Find(new VarName(VarScope.Cluster, BackupSettings.ToKey))! with { TimeMs = Make.StartMs - 1 };
-        var rig = new AlertRig(state with { Vars = state.Vars.Put(repository), Backups = state.Backups.SetItem("db/0", Make.StartMs) });
+        var rig = new AlertRig(
+            state with
+            {
+                Vars = state.Vars.Put(repository),
+                Backups = state.Backups.SetItem("db/0", Make.StartMs),
+            }
+        );
         rig.Run(10 * Minute);
         Assert.Equal((AlertSeverity.Info, 0), (Assert.Single(rig.Active).Severity, rig.Sent.Count));
 

@@ -27,7 +27,19 @@ public sealed class PrivateDisk : IDisposable
     /// <param name="fileSystem">ext4, xfs or btrfs.</param>
     public PrivateDisk(string fileSystem, int megabytes = 1_500)
     {
-        string[] arguments = ["--mount", "--propagation", "private", "sh", "-ec", Script, "sh", _folder, fileSystem, $"{megabytes}"];
+        string[] arguments =
+        [
+            "--mount",
+            "--propagation",
+            "private",
+            "sh",
+            "-ec",
+            Script,
+            "sh",
+            _folder,
+            fileSystem,
+            $"{megabytes}",
+        ];
         _holder = Process.Start(
             new ProcessStartInfo("unshare", arguments)
             {

@@ -66,7 +66,10 @@ internal sealed class SnapshotLab : IDisposable
 
         // XFS counts the blocks that it has set aside for future writes to a shared file.
         var isXfs = FileSystem.KindOf(CompleteTree) == FileSystemKind.Xfs;
-        return string.Join('\n', output.Split('\n').Where(line => line.Length > 0 && !(isXfs && line.Contains(" holes: ", StringComparison.Ordinal))));
+        return string.Join(
+            '\n',
+            output.Split('\n').Where(line => line.Length > 0 && !(isXfs && line.Contains(" holes: ", StringComparison.Ordinal)))
+        );
     }
 
     public static void Run(params string[] command)

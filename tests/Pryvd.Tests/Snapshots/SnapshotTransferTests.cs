@@ -103,7 +103,10 @@ public sealed class SnapshotTransferTests
         List<int> Changed()
         {
             var blocks = tracker.FindChanged("table", file, DiskFolder.StatHandle(file), known)!;
-            return [.. Enumerable.Range(0, (40 << 20) / Page).Where(block => ((blocks.MaskOf(block / 64) >> (block % 64)) & 1) == 1)];
+            return
+            [
+                .. Enumerable.Range(0, (40 << 20) / Page).Where(block => ((blocks.MaskOf(block / 64) >> (block % 64)) & 1) == 1),
+            ];
         }
     }
 
@@ -257,7 +260,10 @@ public sealed class SnapshotTransferTests
     {
         SnapshotLab.Run("kill", "-STOP", $"{process.Id}");
         Assert.True(
-            SpinWait.SpinUntil(() => File.ReadAllText($"/proc/{process.Id}/stat").Contains(") T ", StringComparison.Ordinal), Timeout)
+            SpinWait.SpinUntil(
+                () => File.ReadAllText($"/proc/{process.Id}/stat").Contains(") T ", StringComparison.Ordinal),
+                Timeout
+            )
         );
     }
 }

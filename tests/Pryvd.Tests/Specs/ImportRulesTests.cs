@@ -31,7 +31,12 @@ public sealed class ImportRulesTests
     [InlineData("a.tls=true", "x.port=9000 y.port=9001", "", "")]
     [InlineData("a.service=api@internal", "x.port=9000", "", "")]
     [InlineData("a.tls=true", "x.port=9000 x.scheme=h2c", "", "")]
-    public void A_Traefik_router_leads_to_its_own_port_or_gets_a_note(string routers, string backends, string exposed, string routes)
+    public void A_Traefik_router_leads_to_its_own_port_or_gets_a_note(
+        string routers,
+        string backends,
+        string exposed,
+        string routes
+    )
     {
         var labels = routers
             .Split(' ')
@@ -101,7 +106,9 @@ public sealed class ImportRulesTests
             Around
         );
 
-        Assert.Contains(project.Notes, note => note is { Key: "ports", Line: 4 } && note.Advice.Contains("'ports' has", StringComparison.Ordinal));
+        Assert.Contains(project.Notes, note =>
+            note is { Key: "ports", Line: 4 } && note.Advice.Contains("'ports' has", StringComparison.Ordinal)
+        );
     }
 
     [Theory]

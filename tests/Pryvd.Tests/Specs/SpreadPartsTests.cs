@@ -20,7 +20,10 @@ public sealed class SpreadPartsTests
 
         Assert.Equal(RuntimeSpec.Fingerprint(Shop(1), withFiles: true), RuntimeSpec.Fingerprint(grown, withFiles: true));
         Assert.Equal(("shop.web", 2, false, false), (copies.Name, copies.Count, copies.KeepsData, copies.IsLeased));
-        Assert.Equal([("web", null, 80, false)], copies.Ports.Select(port => (port.Name, port.Fixed, port.Inside, port.IsPublic)));
+        Assert.Equal(
+            [("web", null, 80, false)],
+            copies.Ports.Select(port => (port.Name, port.Fixed, port.Inside, port.IsPublic))
+        );
         Assert.Equal(["shop.example"], copies.Routes.Select(route => route.Host));
         Assert.Equal("shop", SpecJson.Read(SpecJson.Write(copies)).Owner);
     }
@@ -52,7 +55,9 @@ public sealed class SpreadPartsTests
 
         Assert.Equal(
             ["shop.web/0 n2", "shop.web/1 n3", "shop/0 n1"],
-            world.State.Running.Assignments.All.Select(item => $"{item.Instance} {world.Input.NameOf(item.Node)}").Order(StringComparer.Ordinal)
+            world
+                .State.Running.Assignments.All.Select(item => $"{item.Instance} {world.Input.NameOf(item.Node)}")
+                .Order(StringComparer.Ordinal)
         );
     }
 

@@ -70,7 +70,13 @@ public sealed class ArtifactStore(
     /// <summary>Returns the paths of all complete artifacts, newest first.</summary>
     public IReadOnlyList<string> Paths() =>
         Directory.Exists(folder)
-            ? [.. Directory.GetFiles(folder).Where(path => IsHash(Path.GetFileName(path))).OrderByDescending(File.GetLastWriteTimeUtc)]
+            ?
+            [
+                .. Directory
+                    .GetFiles(folder)
+                    .Where(path => IsHash(Path.GetFileName(path)))
+                    .OrderByDescending(File.GetLastWriteTimeUtc),
+            ]
             : [];
 
     /// <summary>Deletes an artifact that was uploaded only as an input for another artifact.</summary>

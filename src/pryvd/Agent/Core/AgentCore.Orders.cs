@@ -228,7 +228,10 @@ public sealed partial class AgentCore
             && runtime.BelongsToAssignment(last)
             && (end.Cause is RunEndCause.Exited or RunEndCause.OutOfMemory || runtime.StoppedUnhealthy?.Run == last.Run);
         return _assignments.Unverified.Contains(runtime.Instance.Parent) && !hasRunSinceBoot
-            ? LocalStep.Status(InstanceState.Pending, "waits until its node has verified that its disk was not restored from an old image")
+            ? LocalStep.Status(
+                InstanceState.Pending,
+                "waits until its node has verified that its disk was not restored from an old image"
+            )
             : null;
     }
 

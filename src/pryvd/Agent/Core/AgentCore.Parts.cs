@@ -75,8 +75,7 @@ public sealed partial class AgentCore
     }
 
     /// <summary>Whether a part has already run with its current assignment, so that a start is only a restart.</summary>
-    private static bool IsResuming(InstanceRuntime part) =>
-        part is { Current: null, LastEnd: { } last } && part.IsUpToDate(last);
+    private static bool IsResuming(InstanceRuntime part) => part is { Current: null, LastEnd: { } last } && part.IsUpToDate(last);
 
     private static bool MatchesAssignment(InstanceRuntime part) =>
         part.Current is { } run ? part.IsUpToDate(run) : part.Status is { State: InstanceState.GaveUp } || LocalDiff.IsDone(part);

@@ -141,7 +141,10 @@ public sealed partial class AgentCore
         var endMs = run.StartedBootMs + timeoutMs;
         var detail = $"version {run.SpecVersion} is not interrupted while {StatusReasons.Releasing}";
         return _nowMs < endMs
-            ? LocalStep.Status(InstanceState.Starting, detail, endMs) with { ReasonCode = StatusReason.Releasing }
+            ? LocalStep.Status(InstanceState.Starting, detail, endMs) with
+            {
+                ReasonCode = StatusReason.Releasing,
+            }
             : null;
     }
 

@@ -102,7 +102,12 @@ public sealed partial class AgentCore
             LocalAction.Stop when IsHandingOver(runtime, step) => step with { Detail = FinishingRequests },
             LocalAction.Stop => LetReleaseFinish(runtime) ?? step,
             LocalAction.None when step.State == InstanceState.Healthy && IsStep(runtime) && !IsRestartRequested(runtime) =>
-                step with { State = InstanceState.Starting, Detail = "it has not finished yet", ReasonCode = StatusReason.None },
+                step with
+                {
+                    State = InstanceState.Starting,
+                    Detail = "it has not finished yet",
+                    ReasonCode = StatusReason.None,
+                },
             LocalAction.Start => AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
             LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
             LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(

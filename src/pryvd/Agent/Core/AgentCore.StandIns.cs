@@ -186,10 +186,9 @@ public sealed partial class AgentCore
     /// </summary>
     private LocalStep NoteFailure(InstanceRuntime standIn, LocalStep step)
     {
-        var failure =
-            step.State is InstanceState.CrashLoop or InstanceState.Unhealthy
-                ? new FailedAttempt(step.Detail, 1, 0)
-                : standIn.StartFailure;
+        var failure = step.State is InstanceState.CrashLoop or InstanceState.Unhealthy
+            ? new FailedAttempt(step.Detail, 1, 0)
+            : standIn.StartFailure;
         if (failure is null || (standIn.Current is not null && step.State == InstanceState.Starting))
         {
             return step;

@@ -127,7 +127,11 @@ public sealed partial class AgentCore
                 break;
             case AgentEvent.VersionInstalled made:
                 UpdateVersion(made.Key, _ =>
-                    VersionInstallState.Unknown with { Stage = VersionStage.Ready, HasVolumes = made.HasVolumes }
+                    VersionInstallState.Unknown with
+                    {
+                        Stage = VersionStage.Ready,
+                        HasVolumes = made.HasVolumes,
+                    }
                 );
                 break;
             case AgentEvent.ReleaseSkipped skipped:
@@ -317,7 +321,8 @@ public sealed partial class AgentCore
 
         var isDone = run.End!.ExitCode == 0 && runtime.Assignment is { } assignment && RunOnce.AppliesTo(assignment.Spec);
         var wasExpected =
-            runtime.StoppedUnhealthy?.Run != run.Run && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone || IsSupersededRelease(runtime, run));
+            runtime.StoppedUnhealthy?.Run != run.Run
+            && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone || IsSupersededRelease(runtime, run));
         var policy = runtime.Assignment?.Spec.Restart ?? RestartPolicy.Default;
         _instances[run.Instance] = StopChecks(runtime).WithEnd(run) with
         {

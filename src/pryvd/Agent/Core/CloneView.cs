@@ -31,7 +31,14 @@ internal static class CloneView
 
     /// <summary>Returns the node as the programs see it. The network of an isolated clone has only a loopback address.</summary>
     public static AgentSelf SelfOf(Assignment assignment, AgentSelf self) =>
-        assignment.Spec.Cloned is { IsIsolated: true } ? self with { Address = Loopback, Bind = Loopback, StatsdPort = null } : self;
+        assignment.Spec.Cloned is { IsIsolated: true }
+            ? self with
+            {
+                Address = Loopback,
+                Bind = Loopback,
+                StatsdPort = null,
+            }
+            : self;
 
     /// <summary>Returns the TCP ports that the node forwards into the network of an isolated clone.</summary>
     public static IReadOnlyList<PublishedPort> ForwardedPorts(Assignment assignment, AgentSelf self)

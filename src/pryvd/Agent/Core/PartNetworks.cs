@@ -32,9 +32,7 @@ internal static class PartNetworks
                 [.. assignment.Parent.Spec.Parts.Where(part => !IsIsolated(part)).Select(part => part.Name)],
                 [
                     .. assignment
-                        .Spec.Ports.Where(port =>
-                            port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment)
-                        )
+                        .Spec.Ports.Where(port => port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment))
                         // The guard forwards the ports of an isolated clone.
                         .Where(_ => assignment.Spec.Cloned is not { IsIsolated: true })
                         .SelectMany(port =>

@@ -55,7 +55,10 @@ public static class StartRequestBuilder
             [
                 .. spec
                     .Ports.Where(port =>
-                        port.Fixed is null && port.Protocol != PortProtocol.Udp && port.Part == assignment.Owner.Part && !assignment.IsRelease
+                        port.Fixed is null
+                        && port.Protocol != PortProtocol.Udp
+                        && port.Part == assignment.Owner.Part
+                        && !assignment.IsRelease
                     )
                     .Select(port => assignment.Ports[port.Name]),
             ],

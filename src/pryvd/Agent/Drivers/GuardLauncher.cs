@@ -73,7 +73,9 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     {
         if (_setsid.FirstOrDefault(File.Exists) is not { } setsid)
         {
-            throw new DriverException("The guard could not be started: setsid is not installed on this machine. Install util-linux.");
+            throw new DriverException(
+                "The guard could not be started: setsid is not installed on this machine. Install util-linux."
+            );
         }
 
         using var action = new SpawnAction("/dev/null", outputFd, outputFd);

@@ -128,7 +128,12 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
     private static ContainerNetwork? NetworkOf(ContainerNetwork? network) =>
         network is null or { Mode: PartNetwork.None }
             ? network
-            : network with { Mode = "", Ports = [], Containers = [.. network.Containers, Name] };
+            : network with
+            {
+                Mode = "",
+                Ports = [],
+                Containers = [.. network.Containers, Name],
+            };
 
     private async Task<DriverInstance?> FindAsync(CancellationToken cancel) =>
         (await context.Driver.ListAsync(cancel)).FirstOrDefault(run => (run.Instance, run.Run) == Id);

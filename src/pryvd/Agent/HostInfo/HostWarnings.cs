@@ -68,7 +68,12 @@ internal static class HostWarnings
 
         foreach (var instance in context is null ? [] : StaleStandbys(session, context))
         {
-            yield return WithError(session, NodeWarningKind.StandbyOutdated, instance, context!.Standbys.Find(instance)?.Error ?? "");
+            yield return WithError(
+                session,
+                NodeWarningKind.StandbyOutdated,
+                instance,
+                context!.Standbys.Find(instance)?.Error ?? ""
+            );
         }
     }
 
@@ -81,7 +86,11 @@ internal static class HostWarnings
         var recorded = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Warnings ?? [];
         return recorded.FirstOrDefault(old => WithoutNumbers(old) == WithoutNumbers(warning), warning);
 
-        static NodeWarning WithoutNumbers(NodeWarning item) => item with { Detail = string.Concat(item.Detail.Where(char.IsLetter)) };
+        static NodeWarning WithoutNumbers(NodeWarning item) =>
+            item with
+            {
+                Detail = string.Concat(item.Detail.Where(char.IsLetter)),
+            };
     }
 
     /// <summary>

@@ -33,12 +33,16 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
         if (!Directory.Exists(source))
         {
-            throw new IOException($"The bundle for the data folder {homePath[1..]} is a single file; give a folder as its source.");
+            throw new IOException(
+                $"The bundle for the data folder {homePath[1..]} is a single file; give a folder as its source."
+            );
         }
 
         previous.Remove(BundleKey);
         var next = Entries(source, "").ToDictionary(path => path, path => MarkOf(source + path)!, StringComparer.Ordinal);
-        foreach (var (path, mark) in previous.Where(entry => !next.ContainsKey(entry.Key)).OrderByDescending(entry => entry.Key.Length))
+        foreach (
+            var (path, mark) in previous.Where(entry => !next.ContainsKey(entry.Key)).OrderByDescending(entry => entry.Key.Length)
+        )
         {
             RemoveIfUnchanged(path, mark);
         }

@@ -174,7 +174,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
 
     /// <summary>Whether the path is a folder that is reached without following a link.</summary>
     private static bool IsFolder(string root, string path) =>
-        path.Length == 0 || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
+        path.Length == 0
+        || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
 
     /// <summary>
     /// Moves the contents of one folder into another. If both contain a file with the same name, the newer file goes to the
@@ -203,7 +204,10 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     /// </summary>
     private static void CreateMountPoint(ContainerMount mount, List<ContainerMount> all)
     {
-        if (all.Where(other => IsBelow(mount.Target, other.Target)).MaxBy(other => other.Target.Length) is not { IsReadOnly: true } outer)
+        if (
+            all.Where(other => IsBelow(mount.Target, other.Target)).MaxBy(other => other.Target.Length)
+            is not { IsReadOnly: true } outer
+        )
         {
             return;
         }

@@ -25,7 +25,9 @@ internal static partial class HomeState
     {
         try
         {
-            return File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), TableFormat.Default.DictionaryStringString) : null;
+            return File.Exists(path)
+                ? JsonSerializer.Deserialize(File.ReadAllBytes(path), TableFormat.Default.DictionaryStringString)
+                : null;
         }
         catch (JsonException)
         {

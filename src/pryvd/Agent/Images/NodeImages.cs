@@ -129,10 +129,7 @@ internal sealed class NodeImages(string? enginePath)
     )
     {
         var declared = volumes.Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path, "/"))).ToList();
-        var all = data.Concat(declared)
-            .Where(path => path != "/")
-            .Distinct(StringComparer.Ordinal)
-            .ToList();
+        var all = data.Concat(declared).Where(path => path != "/").Distinct(StringComparer.Ordinal).ToList();
         return [.. all.Where(path => declared.Contains(path) || SpecRules.IsMount(path, all, folders))];
     }
 

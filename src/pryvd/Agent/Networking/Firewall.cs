@@ -100,7 +100,8 @@ internal sealed class Firewall(NetworkTools tools)
             _ = await tools.TryAsync(
                 [
                     .. (string[])["conntrack", "-D", "-p", service.Protocol, "-d", $"{service.Address}"],
-                    .. (string[])["--dport", Text(service.Port), "-r", $"{target.Address}", "--reply-port-src", Text(target.Port)],
+                    .. (string[])
+                        ["--dport", Text(service.Port), "-r", $"{target.Address}", "--reply-port-src", Text(target.Port)],
                 ],
                 cancel
             );

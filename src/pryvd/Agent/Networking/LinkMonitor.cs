@@ -53,7 +53,9 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         var turn = turns.Count == 0 ? [] : turns[_round++ % turns.Count];
         var due = peers.Where(node => _failures.ContainsKey(node.Name)).Take(MaxPeers).Union(turn).ToList();
         var results = await Task.WhenAll(
-            due.Select(async node => await RoundTripAsync(state, node, cancel) is not null && await FitsAsync(state, node, cancel))
+            due.Select(async node =>
+                await RoundTripAsync(state, node, cancel) is not null && await FitsAsync(state, node, cancel)
+            )
         );
         _failures = due.Where((_, position) => !results[position])
             .ToImmutableSortedDictionary(node => node.Name, node => _failures.GetValueOrDefault(node.Name) + 1);
@@ -80,7 +82,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
 
     private static (string State, string Advice) Diagnose(PrivateNetwork network, Node peer, bool hasSession)
     {
-        var udp = $"a firewall probably drops UDP port {network.Port} between the two nodes ('ufw allow {network.Port}/udp', "
+        var udp =
+            $"a firewall probably drops UDP port {network.Port} between the two nodes ('ufw allow {network.Port}/udp', "
             + $"'firewall-cmd --add-port={network.Port}/udp', or the provider's firewall)";
         if (peer.NetworkKey.Length == 0)
         {

@@ -40,7 +40,11 @@ internal static class LinkProbe
         );
     }
 
-    private static async Task<bool> IsAnsweredAsync(Func<CancellationToken, ValueTask> send, TimeSpan timeout, CancellationToken cancel)
+    private static async Task<bool> IsAnsweredAsync(
+        Func<CancellationToken, ValueTask> send,
+        TimeSpan timeout,
+        CancellationToken cancel
+    )
     {
         using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limited.CancelAfter(timeout);

@@ -384,7 +384,9 @@ internal sealed partial class NodeNetwork : IDisposable
         _verifiedAt = Clock.GetTimestamp();
         if (!Tunnel.IsUp() || !await _firewall.IsIntactAsync(cancel))
         {
-            _session.Context.Logger.LogWarning("Another program removed rules or interfaces of the private network; restoring them");
+            _session.Context.Logger.LogWarning(
+                "Another program removed rules or interfaces of the private network; restoring them"
+            );
             _plan = null;
         }
     }

@@ -9,7 +9,14 @@ namespace Pryvd.Agent.Networking;
 /// <param name="Address">Null if the container has no network of its own.</param>
 /// <param name="HostsPath">The path of the container's hosts file on the machine, or an empty string.</param>
 /// <param name="SharesNetwork">Whether the container uses the network and the hosts file of another container.</param>
-internal sealed record RunningContainer(string Id, InstanceId Instance, int Pid, Ipv4? Address, string HostsPath, bool SharesNetwork);
+internal sealed record RunningContainer(
+    string Id,
+    InstanceId Instance,
+    int Pid,
+    Ipv4? Address,
+    string HostsPath,
+    bool SharesNetwork
+);
 
 /// <summary>Asks the container engine for the containers of this node's instances.</summary>
 internal static class RunningContainers

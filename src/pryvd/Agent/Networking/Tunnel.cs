@@ -54,7 +54,11 @@ internal sealed class Tunnel(NetworkTools tools)
     public async Task<string?> FindObstacleAsync(CancellationToken cancel)
     {
         const string trial = "pryvd9";
-        var (_, error) = await tools.TryAsync(["ip", "-batch", "-"], cancel, $"link add {trial} type wireguard\nlink del {trial}\n");
+        var (_, error) = await tools.TryAsync(
+            ["ip", "-batch", "-"],
+            cancel,
+            $"link add {trial} type wireguard\nlink del {trial}\n"
+        );
         return error is null || NetworkTools.Find(UserspaceProgram) is not null
             ? null
             : $"the kernel cannot create a WireGuard interface ({error.TrimEnd('.')}); install the package {UserspaceProgram}";
@@ -121,7 +125,9 @@ internal sealed class Tunnel(NetworkTools tools)
 
             // An unchanged endpoint is not written again, because WireGuard may have learned a newer one from the peer itself.
             string[] endpoint =
-                address is null || address.Equals(old.Address) ? [] : ["endpoint", $"{new IPEndPoint(address, plan.Network.Port)}"];
+                address is null || address.Equals(old.Address)
+                    ? []
+                    : ["endpoint", $"{new IPEndPoint(address, plan.Network.Port)}"];
             if (old.Peer != peer || endpoint.Length > 0)
             {
                 changes.Add(["peer", key, .. endpoint, "allowed-ips", peer.Addresses]);

@@ -131,11 +131,19 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
     /// <summary>Writes white space, backslashes and '#' as fstab requires.</summary>
     private static string Escape(string path) =>
-        string.Concat(path.Select(letter => letter is <= ' ' or '\\' or '#' ? $"\\{Convert.ToString(letter, 8).PadLeft(3, '0')}" : $"{letter}"));
+        string.Concat(
+            path.Select(letter =>
+                letter is <= ' ' or '\\' or '#' ? $"\\{Convert.ToString(letter, 8).PadLeft(3, '0')}" : $"{letter}"
+            )
+        );
 
     private static void Execute(params string[] command)
     {
-        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         try
         {
             using var process = Process.Start(start)!;
@@ -181,7 +189,10 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
 
         var needed = DirectoryTree.Size(paths.Homes) + SpareBytes;
-        Require(imageBytes >= needed, $"The image needs at least {Quantities.FormatApproximateSize(needed)}. Use a larger --size.");
+        Require(
+            imageBytes >= needed,
+            $"The image needs at least {Quantities.FormatApproximateSize(needed)}. Use a larger --size."
+        );
         var free = Math.Max(0, new DriveInfo(paths.Data).AvailableFreeSpace - SpareBytes);
         Require(
             imageBytes <= free,
@@ -244,7 +255,9 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
     private void Copy(CancellationToken cancel)
     {
         CopyStore.Delete(paths.SnapshotReferences);
-        var folders = CopyCatalog.ComponentFolders(paths).SelectMany(Directory.GetDirectories)
+        var folders = CopyCatalog
+            .ComponentFolders(paths)
+            .SelectMany(Directory.GetDirectories)
             .Where(folder => FileStat.FromPath(folder)!.IsFolder)
             .Select(folder => Path.GetRelativePath(paths.Homes, folder))
             .ToList();
@@ -323,7 +336,8 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
     private void WriteFstab(string content)
     {
-        const UnixFileMode readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+        const UnixFileMode readable =
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
         var exists = File.Exists(Fstab);
         var file = (exists ? File.ResolveLinkTarget(Fstab, returnFinalTarget: true)?.FullName : null) ?? Fstab;
         var mode = exists ? File.GetUnixFileMode(file) : readable;

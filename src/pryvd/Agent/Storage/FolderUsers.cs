@@ -16,7 +16,9 @@ internal static class FolderUsers
     public static IEnumerable<string> Find(string folder) =>
         Directory
             .GetDirectories("/proc")
-            .Where(process => int.TryParse(Path.GetFileName(process), CultureInfo.InvariantCulture, out var pid) && pid != Environment.ProcessId)
+            .Where(process =>
+                int.TryParse(Path.GetFileName(process), CultureInfo.InvariantCulture, out var pid) && pid != Environment.ProcessId
+            )
             .Select(process => Describe(process, folder))
             .OfType<string>();
 

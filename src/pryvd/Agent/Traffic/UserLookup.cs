@@ -31,7 +31,9 @@ internal sealed class UserLookup(ClusterSession session, string path)
     /// Opens the lookup socket as soon as a component has per-user routes. Serves lookups until the given task completes.
     /// </summary>
     public PeriodicTask Periodic(Task ended) =>
-        new("finding users for proxies", TimeSpan.FromSeconds(1), _ => Owners().Count > 0 ? ServeAsync(ended) : Task.CompletedTask);
+        new("finding users for proxies", TimeSpan.FromSeconds(1), _ =>
+            Owners().Count > 0 ? ServeAsync(ended) : Task.CompletedTask
+        );
 
     /// <summary>
     /// Returns the name that identifies an instance in lookup replies and templates. All replicas of an instance have the same
@@ -58,7 +60,10 @@ internal sealed class UserLookup(ClusterSession session, string path)
         using var timeout = new CancellationTokenSource(RequestTimeout);
         try
         {
-            if (Interlocked.Increment(ref _connections) <= MaxConnections && await ReadHostAsync(stream, timeout.Token) is { } host)
+            if (
+                Interlocked.Increment(ref _connections) <= MaxConnections
+                && await ReadHostAsync(stream, timeout.Token) is { } host
+            )
             {
                 var reply = Find(host) is { } home ? $"204 No Content\r\nHome: {NameOf(home)}" : "403 Forbidden";
                 await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.0 {reply}\r\n\r\n"), timeout.Token);

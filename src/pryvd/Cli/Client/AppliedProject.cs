@@ -103,7 +103,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
     {
         try
         {
-            return JsonSerializer.Deserialize(record.Json, ProjectRecordFormat.Default.ProjectRecord) ?? throw new JsonException("it is null");
+            return JsonSerializer.Deserialize(record.Json, ProjectRecordFormat.Default.ProjectRecord)
+                ?? throw new JsonException("it is null");
         }
         catch (JsonException damage)
         {
@@ -114,7 +115,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         }
     }
 
-    private static string Write(ProjectRecord record) => JsonSerializer.Serialize(record, ProjectRecordFormat.Default.ProjectRecord);
+    private static string Write(ProjectRecord record) =>
+        JsonSerializer.Serialize(record, ProjectRecordFormat.Default.ProjectRecord);
 
     [JsonSourceGenerationOptions(
         PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

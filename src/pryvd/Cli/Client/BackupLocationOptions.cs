@@ -24,11 +24,7 @@ internal sealed class BackupLocationOptions
     ];
 
     public Option<string> Location { get; } =
-        new("--place")
-        {
-            Description = $"Backup location, for use without a cluster ({LocationVariable})",
-            HelpName = "PLACE",
-        };
+        new("--place") { Description = $"Backup location, for use without a cluster ({LocationVariable})", HelpName = "PLACE" };
 
     public Option<string> KeyFile { get; } =
         new("--key-file")

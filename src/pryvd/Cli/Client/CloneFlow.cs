@@ -10,7 +10,10 @@ internal sealed class CloneFlow(Call call, bool yes)
     private const string Danger = "can send mail, and can reach production with the original's passwords";
 
     public static Option<bool> NoIsolation() =>
-        new("--no-isolation") { Description = "Let the clone open connections and write outside its folders, as the original does" };
+        new("--no-isolation")
+        {
+            Description = "Let the clone open connections and write outside its folders, as the original does",
+        };
 
     /// <summary>Checks the request. If the clone cannot be isolated, asks whether it may run without isolation.</summary>
     /// <returns>The name of the clone.</returns>

@@ -17,7 +17,9 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     public static readonly ExistingProject None = new([], []);
 
     public ProjectRecord Record =>
-        Vars.FirstOrDefault(item => item.Key == AppliedProject.RecordKey) is { } stored ? AppliedProject.Read(stored) : ProjectRecord.None;
+        Vars.FirstOrDefault(item => item.Key == AppliedProject.RecordKey) is { } stored
+            ? AppliedProject.Read(stored)
+            : ProjectRecord.None;
 
     /// <param name="component">Name of the project.</param>
     public static async Task<ExistingProject> LoadAsync(Call call, string component) =>

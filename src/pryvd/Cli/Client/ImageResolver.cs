@@ -122,7 +122,9 @@ internal sealed class ImageResolver(Call call)
     {
         try
         {
-            return (await call.Read(options => call.Daemon.Artifacts.FindImageAsync(new FindImageRequest(), options))).Architecture;
+            return (
+                await call.Read(options => call.Daemon.Artifacts.FindImageAsync(new FindImageRequest(), options))
+            ).Architecture;
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {

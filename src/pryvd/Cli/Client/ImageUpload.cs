@@ -68,7 +68,11 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
             var sha256 = request.Uploads[digest] = await CompressAsync(layer, path);
             var size = new FileInfo(path).Length;
             var upload = new ArtifactUpload(call);
-            if (await upload.UploadIfMissing(sha256, path, bytes => ShowProgress(name, done + (1.0 * layer.Length * bytes / size), total)))
+            if (
+                await upload.UploadIfMissing(sha256, path, bytes =>
+                    ShowProgress(name, done + (1.0 * layer.Length * bytes / size), total)
+                )
+            )
             {
                 sent += size;
             }

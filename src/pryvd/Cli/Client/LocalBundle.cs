@@ -36,7 +36,13 @@ internal static partial class LocalBundle
     /// <summary>
     /// Hashes a bundle and schedules its upload. A missing bundle is skipped, and the daemon reports it with its line number.
     /// </summary>
-    public static async Task AddAsync(ComponentFile file, string name, string path, Dictionary<string, string> uploads, CancellationToken stop)
+    public static async Task AddAsync(
+        ComponentFile file,
+        string name,
+        string path,
+        Dictionary<string, string> uploads,
+        CancellationToken stop
+    )
     {
         if (!Path.Exists(path))
         {
@@ -65,7 +71,8 @@ internal static partial class LocalBundle
             foreach (var (_, entry) in Path.Exists(path) ? Entries(path) : [])
             {
                 var size = entry is FileInfo { LinkTarget: null } file ? file.Length : 0;
-                var isDatabase = DatabaseFiles.Contains(entry.Name) || (size > 0 && entry.Name.EndsWith("-wal", StringComparison.Ordinal));
+                var isDatabase =
+                    DatabaseFiles.Contains(entry.Name) || (size > 0 && entry.Name.EndsWith("-wal", StringComparison.Ordinal));
                 bytes += size;
                 content = content with
                 {
@@ -92,7 +99,14 @@ internal static partial class LocalBundle
     /// <exception cref="CliException">A file cannot be read.</exception>
     internal static FileStream Pack(string path)
     {
-        var archive = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, 1 << 16, FileOptions.DeleteOnClose);
+        var archive = new FileStream(
+            Path.GetTempFileName(),
+            FileMode.Open,
+            FileAccess.ReadWrite,
+            FileShare.None,
+            1 << 16,
+            FileOptions.DeleteOnClose
+        );
         try
         {
             using (var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true))
@@ -147,7 +161,9 @@ internal static partial class LocalBundle
     /// </summary>
     private static IEnumerable<(string Name, FileSystemInfo Entry)> Entries(string path)
     {
-        FileSystemInfo top = Directory.Exists(path) ? new DirectoryInfo(Path.TrimEndingDirectorySeparator(path)) : new FileInfo(path);
+        FileSystemInfo top = Directory.Exists(path)
+            ? new DirectoryInfo(Path.TrimEndingDirectorySeparator(path))
+            : new FileInfo(path);
         var pending = new Stack<(string Name, FileSystemInfo Entry)>();
         pending.Push((BundleSpec.RootEntry, top.ResolveLinkTarget(returnFinalTarget: true) ?? top));
         while (pending.TryPop(out var next))
@@ -161,6 +177,9 @@ internal static partial class LocalBundle
         }
     }
 
-    [GeneratedRegex(@"(\.(key|p12|pfx|jks|env)|key[0-9]*\.pem|^acme\.json|^id_(rsa|ecdsa|ed25519))\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"(\.(key|p12|pfx|jks|env)|key[0-9]*\.pem|^acme\.json|^id_(rsa|ecdsa|ed25519))\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex SecretFileName();
 }

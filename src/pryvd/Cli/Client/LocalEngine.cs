@@ -26,7 +26,9 @@ internal sealed class LocalEngine(Call call, string program)
         var names = call.Terminal.Environment(Variable) is { Length: > 0 } chosen ? [chosen] : _programs;
         var folders = (call.Terminal.Environment("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
         var suffix = OperatingSystem.IsWindows() ? ".exe" : "";
-        var path = names.SelectMany(name => folders.Select(folder => Path.Combine(folder, name + suffix))).FirstOrDefault(File.Exists);
+        var path = names
+            .SelectMany(name => folders.Select(folder => Path.Combine(folder, name + suffix)))
+            .FirstOrDefault(File.Exists);
         return path is null ? null : new LocalEngine(call, Path.GetFullPath(path));
     }
 

@@ -18,7 +18,9 @@ internal sealed record LocalImage(string Name, string Id, string Architecture, s
         var isFromRegistry =
             image.TryGetProperty("RepoDigests", out var digests)
             && digests.ValueKind == JsonValueKind.Array
-            && digests.EnumerateArray().Any(digest => digest.GetString()?.StartsWith("localhost/", StringComparison.Ordinal) == false);
+            && digests
+                .EnumerateArray()
+                .Any(digest => digest.GetString()?.StartsWith("localhost/", StringComparison.Ordinal) == false);
         return new LocalImage(
             name,
             $"sha256:{digits}",

@@ -52,7 +52,8 @@ internal sealed class PointInTime(Call call)
         ];
     }
 
-    public string Describe(ChosenCopy copy) => copy.OnNode is { } onNode ? _listing.Describe(onNode) : _listing.Describe(copy.Backup!);
+    public string Describe(ChosenCopy copy) =>
+        copy.OnNode is { } onNode ? _listing.Describe(onNode) : _listing.Describe(copy.Backup!);
 
     public static IReadOnlyList<ChosenCopy> Candidates(IEnumerable<CopyInfo> copies, IEnumerable<StoredBackup> backups) =>
         [

@@ -9,7 +9,8 @@ internal sealed class RehearsalOptions
     public Option<bool> Rehearse { get; } =
         new("--rehearse") { Description = "Change nothing; try the update on an isolated clone with the current data" };
 
-    public Option<bool> Keep { get; } = new("--keep-clone") { Description = "With --rehearse: do not delete the clone afterwards" };
+    public Option<bool> Keep { get; } =
+        new("--keep-clone") { Description = "With --rehearse: do not delete the clone afterwards" };
 
     public Option<bool> NoIsolation { get; } = CloneFlow.NoIsolation();
 

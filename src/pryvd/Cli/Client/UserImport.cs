@@ -105,7 +105,9 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
 
     /// <summary>Whether the fields are column titles, such as "User name" or "email,instance".</summary>
     internal static bool IsHeader(IReadOnlyList<string> fields) =>
-        fields.All(field => ColumnTitles.Contains(string.Concat(field.Where(char.IsLetterOrDigit)), StringComparer.OrdinalIgnoreCase));
+        fields.All(field =>
+            ColumnTitles.Contains(string.Concat(field.Where(char.IsLetterOrDigit)), StringComparer.OrdinalIgnoreCase)
+        );
 
     private async Task Send(List<NewUser> users)
     {

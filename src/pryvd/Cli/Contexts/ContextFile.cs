@@ -107,8 +107,7 @@ internal sealed class ContextFile
             "'pryvd context list' shows the contexts; 'pryvd context add' creates one"
         );
 
-    private string RequirePath() =>
-        _path ?? throw CliException.Failed("Contexts cannot be stored, because HOME is not set.");
+    private string RequirePath() => _path ?? throw CliException.Failed("Contexts cannot be stored, because HOME is not set.");
 
     private static string? PathOf(Terminal terminal)
     {

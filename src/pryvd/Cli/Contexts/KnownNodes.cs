@@ -63,12 +63,7 @@ internal sealed record KnownNodes(
         // Drops the ssh addresses of removed nodes, but only if the cluster has no observers. The status reply does not list
         // observers, so they would look like removed nodes.
         var removed = learned.Logins.Keys.Where(name => status.Observers == 0 && !hosts.ContainsKey(name));
-        return learned with
-        {
-            Last = address.ToString(),
-            Logins = learned.Logins.RemoveRange(removed),
-            Hosts = hosts,
-        };
+        return learned with { Last = address.ToString(), Logins = learned.Logins.RemoveRange(removed), Hosts = hosts };
     }
 
     public JsonObject ToJson() =>

@@ -8,7 +8,8 @@ internal static class NetworkText
 {
     public static string Describe(NetworkSettings settings) => $"{settings.Range}, UDP port {settings.Port}, MTU {settings.Mtu}";
 
-    public static string NumberOf(NetworkPort port) => port.Protocol == "both" ? $"{port.Number}" : $"{port.Number}/{port.Protocol}";
+    public static string NumberOf(NetworkPort port) =>
+        port.Protocol == "both" ? $"{port.Number}" : $"{port.Number}/{port.Protocol}";
 
     /// <summary>Returns one line for each node and each connection that does not work.</summary>
     public static IEnumerable<string> Problems(GetNetworkReply reply) =>

@@ -20,7 +20,9 @@ internal static partial class PastTime
             throw CliException.Usage($"'{text}' is not a valid time.", "write '10 minutes ago', 14:05 or '2026-05-01 12:00'");
         }
 
-        return time <= now ? time : throw CliException.Usage($"'{text}' is in the future.", "add the date, as in '2026-05-01 12:00'");
+        return time <= now
+            ? time
+            : throw CliException.Usage($"'{text}' is in the future.", "add the date, as in '2026-05-01 12:00'");
     }
 
     [GeneratedRegex(@"^(?<duration>.+?) +ago\z")]

@@ -84,9 +84,8 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         var sources = _nodes.Select(node => node.Machine).Append(member).OfType<RemoteMachine>().ToList();
         List<HostAndPort> targets = [.. candidates.Values.SelectMany(addresses => addresses), .. members.Values];
         IReadOnlySet<HostAndPort>[] results = [];
-        await PeerPortCheck.WhileListeningAsync(
-            _nodes.Select(node => node.Machine),
-            async () => results = await Task.WhenAll(sources.Select(source => PeerPortCheck.ReachableAsync(source, targets)))
+        await PeerPortCheck.WhileListeningAsync(_nodes.Select(node => node.Machine), async () =>
+            results = await Task.WhenAll(sources.Select(source => PeerPortCheck.ReachableAsync(source, targets)))
         );
         var reached = sources.Zip(results).ToDictionary();
         foreach (var node in _nodes)
@@ -107,7 +106,10 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
 
         foreach (var (name, address) in members)
         {
-            var blocked = _nodes.Where(node => !reached[node.Machine].Contains(address)).Select(node => node.Machine.Host).ToList();
+            var blocked = _nodes
+                .Where(node => !reached[node.Machine].Contains(address))
+                .Select(node => node.Machine.Host)
+                .ToList();
             if (blocked.Count > 0)
             {
                 AddPortProblem(name, address, blocked);
@@ -128,7 +130,10 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     /// <param name="outcome">The last sentence of the question.</param>
     public async Task InstallAsync(string outcome)
     {
-        var plans = _nodes.ToDictionary(node => node, node => InstallPlan.Create(node.Survey, _packages, !call.Value(options.NoEngine)));
+        var plans = _nodes.ToDictionary(
+            node => node,
+            node => InstallPlan.Create(node.Survey, _packages, !call.Value(options.NoEngine))
+        );
         var installs = _nodes
             .Where(node => plans[node].Names.Any())
             .GroupBy(node => string.Join(", ", plans[node].Names), node => node.Machine.Host)
@@ -200,7 +205,11 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         }
 
         var output = await machine.RunAsync("inspect the machine", MachineSurvey.Script);
-        return new NewNode(machine, user, new MachineSurvey($"{output}\nlogin_address={address}", call.Terminal.Clock.GetUtcNow()));
+        return new NewNode(
+            machine,
+            user,
+            new MachineSurvey($"{output}\nlogin_address={address}", call.Terminal.Clock.GetUtcNow())
+        );
     }
 
     private async Task BecomeRootAsync(RemoteMachine machine, string user)

@@ -113,7 +113,8 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
             // With -k, sudo always consumes the password, which would otherwise become the first line of the script's input.
             _ => "sudo -k -S -p '' ",
         };
-        var body = $"echo {Marker}; export LC_ALL=C PATH=\"$PATH:/usr/sbin:/sbin\" PRYVD_SOCKET={ShellQuote.Quote(address.Socket)}\n";
+        var body =
+            $"echo {Marker}; export LC_ALL=C PATH=\"$PATH:/usr/sbin:/sbin\" PRYVD_SOCKET={ShellQuote.Quote(address.Socket)}\n";
         string[] sharing = ["-o", "ControlMaster=auto", "-o", "ControlPersist=120", "-S", ControlPath];
         string[] options =
         [

@@ -39,7 +39,9 @@ internal sealed class SetupOptions
     public IReadOnlyList<ContextAddress> Addresses(Call call)
     {
         var addresses = call.Value(Machines).Select(Parse).ToList();
-        return addresses.CountBy(address => (address.Host, address.Port)).FirstOrDefault(same => same.Value > 1).Key.Host is { } twice
+        return
+            addresses.CountBy(address => (address.Host, address.Port)).FirstOrDefault(same => same.Value > 1).Key.Host
+                is { } twice
             ? throw CliException.Usage($"{twice} is given twice.")
             : addresses;
     }

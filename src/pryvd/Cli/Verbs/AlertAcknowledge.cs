@@ -39,7 +39,9 @@ internal static class AlertAcknowledge
             var reply = await call.Once(options => call.Daemon.Receivers.AcknowledgeAlertsAsync(request, options));
             call.Output.Print(
                 new JsonObject { ["acknowledged"] = JsonText.Array(reply.Texts, text => JsonValue.Create(text)) },
-                reply.Texts.Count == 0 ? ["There is nothing to acknowledge."] : [.. reply.Texts.Select(text => $"Acknowledged: {text}")]
+                reply.Texts.Count == 0
+                    ? ["There is nothing to acknowledge."]
+                    : [.. reply.Texts.Select(text => $"Acknowledged: {text}")]
             );
         });
     }

@@ -57,7 +57,10 @@ internal static class BackupRestore
             yes,
         }.WithAction(globals, async call =>
         {
-            var repository = await location.OpenAsync(call, mayRunOnNode: !await IsLocalFolderAsync(call, call.Value(to), location));
+            var repository = await location.OpenAsync(
+                call,
+                mayRunOnNode: !await IsLocalFolderAsync(call, call.Value(to), location)
+            );
             var copies = await choice.CandidatesAsync(
                 call,
                 location,

@@ -12,7 +12,11 @@ internal static class ComponentExplain
     {
         var instance = ComponentArguments.Instance();
         var stale = Flags.Stale();
-        return new Verb("explain", "Explain why an instance runs on its node, or what it is waiting for", "pryvd component explain core/0")
+        return new Verb(
+            "explain",
+            "Explain why an instance runs on its node, or what it is waiting for",
+            "pryvd component explain core/0"
+        )
         {
             instance,
             stale,

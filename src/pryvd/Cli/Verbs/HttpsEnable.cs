@@ -85,7 +85,10 @@ internal static class HttpsEnable
         if (caFile is not null)
         {
             var pem = await BoundedText.FromFile(caFile, MaxCaBytes, call.Stop);
-            if (!pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal) || pem.Contains("PRIVATE KEY", StringComparison.Ordinal))
+            if (
+                !pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal)
+                || pem.Contains("PRIVATE KEY", StringComparison.Ordinal)
+            )
             {
                 throw CliException.Usage($"{caFile} must contain a certificate in PEM format, and no key.");
             }

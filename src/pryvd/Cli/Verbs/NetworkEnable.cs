@@ -31,8 +31,7 @@ internal static class NetworkEnable
             port,
             mtu,
             yes,
-        }.WithAction(globals, call =>
-            RunAsync(
+        }.WithAction(globals, call => RunAsync(
                 call,
                 call.Value(yes),
                 new NetworkSettings
@@ -41,8 +40,7 @@ internal static class NetworkEnable
                     Port = call.Value(port),
                     Mtu = call.Value(mtu),
                 }
-            )
-        );
+            ));
     }
 
     /// <exception cref="CliException">A check failed, or some nodes do not reach each other afterwards.</exception>

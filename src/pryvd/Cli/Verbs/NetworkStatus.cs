@@ -40,7 +40,10 @@ internal static class NetworkStatus
         });
 
     public static Task<GetNetworkReply> ReadAsync(Call call) =>
-        call.Once(options => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest { Probe = true }, options), MeasureTimeout);
+        call.Once(
+            options => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest { Probe = true }, options),
+            MeasureTimeout
+        );
 
     private static void PrintTables(Terminal terminal, GetNetworkReply reply)
     {

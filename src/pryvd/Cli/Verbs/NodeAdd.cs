@@ -65,7 +65,10 @@ internal static class NodeAdd
     private static void CheckMembership(MachineSetup setup, StatusReply status, IEnumerable<Node> nodes)
     {
         // Names of dead nodes count as free, because a dead node is replaced by adding a machine with the same name.
-        var taken = nodes.Where(node => node.State is not ("dead" or "decommissioned" or "commissioning")).Select(node => node.Name).ToHashSet();
+        var taken = nodes
+            .Where(node => node.State is not ("dead" or "decommissioned" or "commissioning"))
+            .Select(node => node.Name)
+            .ToHashSet();
         foreach (var node in setup.Nodes)
         {
             if (node.Survey.ClusterId.Length == 0 && taken.Contains(node.Name))
@@ -82,7 +85,10 @@ internal static class NodeAdd
                     $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there first."
                 );
             }
-            else if (node.Survey.ClusterId.Length > 0 && !nodes.Any(known => known.Name == node.Name && known.State != "decommissioned"))
+            else if (
+                node.Survey.ClusterId.Length > 0
+                && !nodes.Any(known => known.Name == node.Name && known.State != "decommissioned")
+            )
             {
                 setup.AddProblem(node.Machine.Host, "it was removed from this cluster. Run 'pryvd leave --force' there first.");
             }

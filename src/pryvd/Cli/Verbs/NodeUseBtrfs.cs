@@ -56,7 +56,11 @@ internal static class NodeUseBtrfs
             {
                 var paths = new AgentPaths(MountTable.RealPath(data));
                 using var dataLock = Lock(paths.Data);
-                var migration = new BtrfsMigration(paths, call.Value(device) is { } disk ? MountTable.RealPath(disk) : null, imageBytes)
+                var migration = new BtrfsMigration(
+                    paths,
+                    call.Value(device) is { } disk ? MountTable.RealPath(disk) : null,
+                    imageBytes
+                )
                 {
                     Fstab = Path.GetFullPath(call.Value(fstab) ?? BtrfsMigration.SystemFstab),
                     ReportProgress = call.Terminal.Error.WriteLine,

@@ -103,7 +103,9 @@ internal sealed class CommandProcesses
     /// <summary>Returns the pid of a process in each namespace that contains it, outermost first.</summary>
     private static string[] NamespacePidsOf(int pid)
     {
-        var line = Array.Find(Read($"/proc/{pid}/status").Split('\n'), line => line.StartsWith("NSpid:", StringComparison.Ordinal));
+        var line = Array.Find(Read($"/proc/{pid}/status").Split('\n'), line =>
+            line.StartsWith("NSpid:", StringComparison.Ordinal)
+        );
         return line?.Split('\t')[1..] ?? [];
     }
 

@@ -89,9 +89,7 @@ internal sealed class LogFrames(bool isTerminal = false)
             var size = BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(at + LengthOffset));
             if (size is < 0 or > MaxEntryBytes)
             {
-                throw new EngineException(
-                    $"The container engine sent a log entry with an invalid size of {size} bytes."
-                );
+                throw new EngineException($"The container engine sent a log entry with an invalid size of {size} bytes.");
             }
 
             if (_length - at - HeaderBytes < size)

@@ -68,7 +68,9 @@ internal static class PrivateMounts
     private static List<(string Path, int File)> Open(IEnumerable<string> folders) =>
         [
             .. folders
-                .Select(folder => (Path: Path.TrimEndingDirectorySeparator(folder), File: Sys.Open(folder, PathOnly | Sys.CloseOnExec, 0)))
+                .Select(folder =>
+                    (Path: Path.TrimEndingDirectorySeparator(folder), File: Sys.Open(folder, PathOnly | Sys.CloseOnExec, 0))
+                )
                 .Where(folder => folder.File >= 0),
         ];
 

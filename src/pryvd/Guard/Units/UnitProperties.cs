@@ -38,9 +38,7 @@ internal static class UnitProperties
                 .Property("Type", "s", v => v.Text("exec"))
                 .Property("ExecStart", "a(sasb)", v =>
                     v.Array("(sasb)", a =>
-                        a.Struct("sasb", line =>
-                            line.Text(command[0]).Strings(command.Select(EscapeDollars)).Flag(false)
-                        )
+                        a.Struct("sasb", line => line.Text(command[0]).Strings(command.Select(EscapeDollars)).Flag(false))
                     )
                 )
                 .Property("WorkingDirectory", "s", v => v.Text(request.WorkingDirectory))

@@ -73,7 +73,9 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// same object does not hide the new one.
     /// </summary>
     public string Key =>
-        Code.IsLoss ? string.Create(CultureInfo.InvariantCulture, $"{Kind.Word()} {Subject}#{SinceMs}") : $"{Kind.Word()} {Subject}";
+        Code.IsLoss
+            ? string.Create(CultureInfo.InvariantCulture, $"{Kind.Word()} {Subject}#{SinceMs}")
+            : $"{Kind.Word()} {Subject}";
 
     /// <summary>Sorts the worst alerts first. Alerts of the same rank keep their order.</summary>
     public static IOrderedEnumerable<Notice> WorstFirst(IEnumerable<Notice> notices) =>

@@ -59,7 +59,9 @@ public static class Clones
             return $"its part {onNode.Name} uses the network of the node";
         }
 
-        return spec.ProcessSpecs.Any(HasHostAccess) ? "a container is privileged, or shares processes or memory with the node" : null;
+        return spec.ProcessSpecs.Any(HasHostAccess)
+            ? "a container is privileged, or shares processes or memory with the node"
+            : null;
     }
 
     /// <summary>Returns the differences between a clone and its original that could surprise an operator.</summary>
@@ -159,7 +161,10 @@ public static class Clones
     /// <summary>Removes labels, from which proxies derive routes, and fixed addresses, which the original occupies.</summary>
     private static ComponentSpec ProgramOf(ComponentSpec program, bool isIsolated)
     {
-        var settings = new SortedDictionary<string, IReadOnlyList<string>>(program.Container.ToDictionary(), StringComparer.Ordinal);
+        var settings = new SortedDictionary<string, IReadOnlyList<string>>(
+            program.Container.ToDictionary(),
+            StringComparer.Ordinal
+        );
         settings.Remove(ContainerSettings.Labels);
         if (isIsolated)
         {
@@ -172,7 +177,12 @@ public static class Clones
             }
         }
 
-        return program with { Container = settings, Address = "", UpdateOrder = UpdateOrder.StopFirst };
+        return program with
+        {
+            Container = settings,
+            Address = "",
+            UpdateOrder = UpdateOrder.StopFirst,
+        };
     }
 
     /// <summary>A read-only mount does not prevent connections to a socket.</summary>

@@ -26,7 +26,10 @@ public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, lo
 
         var hasOtherParts = !HaveSameParts(old.Spec, spec);
         return old.Previous is { } previous && !HasStarted(running, old)
-            ? previous with { HasOtherParts = previous.HasOtherParts || hasOtherParts }
+            ? previous with
+            {
+                HasOtherParts = previous.HasOtherParts || hasOtherParts,
+            }
             : new PreviousRun(old.RunVersion, old.Unchanged, hasOtherParts);
     }
 

@@ -12,7 +12,10 @@ public static partial class SpecRules
 
         if (spec.Bundles.Count > 0 && spec.Image is null)
         {
-            yield return new SpecError("bundles", "bundles are only for containers; add image, or put the files into the artifact");
+            yield return new SpecError(
+                "bundles",
+                "bundles are only for containers; add image, or put the files into the artifact"
+            );
         }
 
         var mounts = spec.Files.Select(file => file.Mount).ToHashSet(StringComparer.Ordinal);

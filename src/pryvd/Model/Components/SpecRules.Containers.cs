@@ -36,9 +36,7 @@ public static partial class SpecRules
 
             if (
                 values.FirstOrDefault(text =>
-                    text.Length > SpecLimits.SettingCharacters
-                    || text.Contains('\0')
-                    || setting?.Matches(text) == false
+                    text.Length > SpecLimits.SettingCharacters || text.Contains('\0') || setting?.Matches(text) == false
                 ) is
                 { } invalid
             )

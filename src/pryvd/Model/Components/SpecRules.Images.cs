@@ -69,7 +69,10 @@ public static partial class SpecRules
 
         if (image.Data.Count > SpecLimits.DataPaths || (image.Data.Count == 0 && !isPart))
         {
-            yield return new SpecError("data", $"a container must have {(isPart ? 0 : 1)} to {SpecLimits.DataPaths} data folders");
+            yield return new SpecError(
+                "data",
+                $"a container must have {(isPart ? 0 : 1)} to {SpecLimits.DataPaths} data folders"
+            );
         }
 
         for (var i = 0; i < image.Data.Count; i++)

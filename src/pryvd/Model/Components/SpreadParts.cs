@@ -24,12 +24,7 @@ public static class SpreadParts
     public static ComponentSpec Derive(ComponentSpec owner, ComponentSpec part)
     {
         var ports = owner.Ports.Where(port => port.Part == part.Name).Select(WithoutNodeNumber).ToList();
-        var copy = part with
-        {
-            Nodes = 1,
-            Address = "",
-            After = new SortedDictionary<string, PartStage>(StringComparer.Ordinal),
-        };
+        var copy = part with { Nodes = 1, Address = "", After = new SortedDictionary<string, PartStage>(StringComparer.Ordinal) };
         return new ComponentSpec
         {
             Name = NameOf(owner.Name, part.Name),

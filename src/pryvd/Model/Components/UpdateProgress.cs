@@ -186,7 +186,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         subset
             .Select(assignment =>
                 // Ignore a status about a failed update if the instance has since been reassigned the version that it is running.
-                running.StatusOf(assignment) is { } status
+                running.StatusOf(assignment)
+                    is { } status
                 && (status.Reason == StatusReason.GivenUp)
                     != (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)
                     ? status

@@ -34,7 +34,10 @@ public static partial class CopyPolicy
     public static IReadOnlyList<DataCopy> WithHistoryExpiry(IReadOnlyList<DataCopy> copies, ClusterState state)
     {
         var expiries = HistoryExpiries(copies, state);
-        return [.. copies.Select(copy => expiries.TryGetValue(copy, out var expiresMs) ? copy with { ExpiresMs = expiresMs } : copy)];
+        return
+        [
+            .. copies.Select(copy => expiries.TryGetValue(copy, out var expiresMs) ? copy with { ExpiresMs = expiresMs } : copy),
+        ];
     }
 
     private static Dictionary<DataCopy, long> HistoryExpiries(IEnumerable<DataCopy> copies, ClusterState state)
@@ -72,7 +75,11 @@ public static partial class CopyPolicy
     }
 
     /// <summary>Returns the history snapshots on one node that are due for deletion.</summary>
-    private static IEnumerable<DataCopy> ObsoleteHistory(IReadOnlyList<DataCopy> copies, RetentionContext context, bool isDiskShort)
+    private static IEnumerable<DataCopy> ObsoleteHistory(
+        IReadOnlyList<DataCopy> copies,
+        RetentionContext context,
+        bool isDiskShort
+    )
     {
         var state = context.State;
         var expiries = HistoryExpiries(copies.Where(copy => !IsCopyPurged(state, copy)), state);

@@ -73,7 +73,9 @@ internal sealed record BooleanSchema : ValueSchema
     public override string Expected => "true or false";
 
     public override bool Matches(YamlNode node) =>
-        node is YamlText { Value: "true" or "false" } or YamlText { IsPlain: true, Value: "True" or "TRUE" or "False" or "FALSE" };
+        node
+            is YamlText { Value: "true" or "false" }
+                or YamlText { IsPlain: true, Value: "True" or "TRUE" or "False" or "FALSE" };
 
     public static bool IsTrue(string text) => text is "true" or "True" or "TRUE";
 

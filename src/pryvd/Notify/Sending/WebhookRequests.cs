@@ -69,7 +69,10 @@ internal static class WebhookRequests
     )
     {
         var url = setting.To.TrimEnd('/');
-        var request = new HttpRequestMessage(HttpMethod.Post, url.EndsWith(AlertsPath, StringComparison.Ordinal) ? url : url + AlertsPath)
+        var request = new HttpRequestMessage(
+            HttpMethod.Post,
+            url.EndsWith(AlertsPath, StringComparison.Ordinal) ? url : url + AlertsPath
+        )
         {
             Content = Json(new JsonArray([.. notices.Select(notice => ToAlert(cluster, notice, now))])),
         };

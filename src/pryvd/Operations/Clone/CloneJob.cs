@@ -68,7 +68,9 @@ public static class CloneJob
 
     /// <summary>Runs a step with the clone, or takes the job back if an operator has deleted the clone.</summary>
     internal static StepResult WithClone(Job job, StepInput input, Func<Component, StepResult> step) =>
-        FindClone(job, input) is { Deleting: false } clone ? step(clone) : StepResult.RollBack($"{job.Get(CloneName)} was deleted");
+        FindClone(job, input) is { Deleting: false } clone
+            ? step(clone)
+            : StepResult.RollBack($"{job.Get(CloneName)} was deleted");
 
     /// <summary>Returns the first instance of the clone that is not yet healthy with the current version, or null.</summary>
     internal static Assignment? FindUnready(StepInput input, Component clone) =>
@@ -128,20 +130,23 @@ public static class CloneJob
     }
 
     private static StepResult Place(Job job, StepInput input) => WithClone(job, input, clone =>
-    {
-        var unplaced = clone.Spec.Instances().Where(instance => input.State.Running.Assignments.Find(instance) is null).ToList();
-        if (unplaced.Count == 0)
         {
-            return StepResult.Done();
-        }
+            var unplaced = clone
+                .Spec.Instances()
+                .Where(instance => input.State.Running.Assignments.Find(instance) is null)
+                .ToList();
+            if (unplaced.Count == 0)
+            {
+                return StepResult.Done();
+            }
 
-        return input.Waited > PlacementTimeout
-            ? StepResult.RollBack(
-                $"no node can take {unplaced[0]}. It has the resources, constraints and 'stays_in' of {job.Get(Job.CloneOf)}, "
-                    + "and without isolation also its fixed ports"
-            )
-            : StepResult.Wait($"choosing nodes for {clone.Name}");
-    });
+            return input.Waited > PlacementTimeout
+                ? StepResult.RollBack(
+                    $"no node can take {unplaced[0]}. It has the resources, constraints and 'stays_in' of {job.Get(Job.CloneOf)}, "
+                        + "and without isolation also its fixed ports"
+                )
+                : StepResult.Wait($"choosing nodes for {clone.Name}");
+        });
 
     private static StepResult Snapshot(Job job, StepInput input)
     {
@@ -177,47 +182,55 @@ public static class CloneJob
     }
 
     private static StepResult Fetch(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
-    {
-        var work = new JobWork
         {
-            Node = assignment.Node,
-            Action = JobWork.Fetch,
-            Command = $"{assignment.Instance} {job.Get(Source)}",
-        };
-        return Await(job, input, work, $"copying the data to {assignment.Instance}", (next, _) => StepResult.Done() with { Job = next });
-    });
+            var work = new JobWork
+            {
+                Node = assignment.Node,
+                Action = JobWork.Fetch,
+                Command = $"{assignment.Instance} {job.Get(Source)}",
+            };
+            return Await(job, input, work, $"copying the data to {assignment.Instance}", (next, _) =>
+                StepResult.Done() with
+                {
+                    Job = next,
+                }
+            );
+        });
 
     private static StepResult Put(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
-    {
-        if (job.Work is { } assigned && assigned.Node != assignment.Node)
         {
-            return StepResult.RollBack($"{assignment.Instance} was placed on another node meanwhile");
-        }
-
-        var work = RestoreJob.WorkOf(assignment, RestoreJob.Restored);
-        return Await(job, input, work, $"installing the data of {assignment.Instance}", (next, notice) =>
-            StepResult.Done() with
+            if (job.Work is { } assigned && assigned.Node != assignment.Node)
             {
-                Job = next.With(Filled, job.Get(Filled) + 1).With(Notice, notice.Length > 0 ? notice : job.Get(Notice)),
-                Instances = input.Replaced(assignment, $"job {job.Id} copied the data of {job.Get(Job.CloneOf)}"),
-                NextStep = SnapshotStep,
+                return StepResult.RollBack($"{assignment.Instance} was placed on another node meanwhile");
             }
-        );
-    });
+
+            var work = RestoreJob.WorkOf(assignment, RestoreJob.Restored);
+            return Await(job, input, work, $"installing the data of {assignment.Instance}", (next, notice) =>
+                StepResult.Done() with
+                {
+                    Job = next.With(Filled, job.Get(Filled) + 1).With(Notice, notice.Length > 0 ? notice : job.Get(Notice)),
+                    Instances = input.Replaced(assignment, $"job {job.Id} copied the data of {job.Get(Job.CloneOf)}"),
+                    NextStep = SnapshotStep,
+                }
+            );
+        });
 
     /// <summary>A clone that does not become healthy is kept, because its data and its output are still useful.</summary>
     private static StepResult Start(Job job, StepInput input) => WithClone(job, input, clone =>
-    {
-        if (FindUnready(input, clone) is null)
         {
-            var notice = job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "";
-            return StepResult.Done($"{clone.Name} runs as a clone of {job.Get(Job.CloneOf)}{notice}");
-        }
+            if (FindUnready(input, clone) is null)
+            {
+                var notice = job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "";
+                return StepResult.Done($"{clone.Name} runs as a clone of {job.Get(Job.CloneOf)}{notice}");
+            }
 
-        return FindStartFailure(input, clone) is { } failure
-            ? new StepResult(StepOutcome.Fail, $"{clone.Name} exists, but {failure}; 'pryvd logs {clone.Name}' shows its output")
-            : StepResult.Wait($"waiting until {clone.Name} is healthy");
-    });
+            return FindStartFailure(input, clone) is { } failure
+                ? new StepResult(
+                    StepOutcome.Fail,
+                    $"{clone.Name} exists, but {failure}; 'pryvd logs {clone.Name}' shows its output"
+                )
+                : StepResult.Wait($"waiting until {clone.Name} is healthy");
+        });
 
     private static StepResult WithCurrentInstance(Job job, StepInput input, Func<Assignment, StepResult> step) =>
         WithClone(job, input, clone =>
@@ -241,7 +254,9 @@ public static class CloneJob
         {
             { State: WorkState.Done } result => onDone(job with { Work = null }, result.Detail),
             { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"{activity} failed: {failed.Detail}"),
-            _ when JobPreemption.IsNodeDown(input.State, work.Node) => StepResult.RollBack($"{activity} failed: its node is down"),
+            _ when JobPreemption.IsNodeDown(input.State, work.Node) => StepResult.RollBack(
+                $"{activity} failed: its node is down"
+            ),
             _ => StepResult.Wait(job.Message),
         };
     }

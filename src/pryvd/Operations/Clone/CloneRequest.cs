@@ -71,7 +71,9 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         var next = SpecOf(Next with { Count = Current.Count }, isIsolated);
         return SpecJson.Write(next).Length <= MaxSpecCharacters
             ? RehearsalJob.Create(clone, next, Request.Keep)
-            : throw Errors.Invalid($"A rehearsal takes a component of at most {MaxSpecCharacters >> 10} KiB, including templates.");
+            : throw Errors.Invalid(
+                $"A rehearsal takes a component of at most {MaxSpecCharacters >> 10} KiB, including templates."
+            );
     }
 
     private ComponentSpec SpecOf(ComponentSpec original, bool isIsolated)
@@ -91,7 +93,9 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
 
         if (Request.Sources.Count != Current.Count)
         {
-            throw Errors.Conflict($"{Current.Name} has {Current.Count} instances, but {Request.Sources.Count} copies were named.");
+            throw Errors.Conflict(
+                $"{Current.Name} has {Current.Count} instances, but {Request.Sources.Count} copies were named."
+            );
         }
 
         return [.. Request.Sources.Select(SourceOf)];

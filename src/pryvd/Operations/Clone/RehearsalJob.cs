@@ -29,13 +29,7 @@ public static class RehearsalJob
 
     public static readonly JobKind Kind = new(
         "rehearse",
-        [
-            .. CloneJob.CopySteps,
-            new("start", Start),
-            new("update", Update),
-            new(OutputStep, CollectOutput),
-            new("delete", Finish),
-        ]
+        [.. CloneJob.CopySteps, new("start", Start), new("update", Update), new(OutputStep, CollectOutput), new("delete", Finish)]
     );
 
     public static string CloneNameOf(string component) =>
@@ -52,39 +46,44 @@ public static class RehearsalJob
     public static bool HasFailed(Job job) => job.Get(Failure).Length > 0;
 
     private static StepResult Start(Job job, StepInput input) => CloneJob.WithClone(job, input, clone =>
-    {
-        if (CloneJob.FindUnready(input, clone) is null)
         {
-            return StepResult.Done();
-        }
+            if (CloneJob.FindUnready(input, clone) is null)
+            {
+                return StepResult.Done();
+            }
 
-        return CloneJob.FindStartFailure(input, clone) is { } failure
-            ? Conclude(job, input, clone, $"the new version was not tried, because the current one fails on the clone: {failure}")
-            : StepResult.Wait($"starting the current version on {clone.Name}");
-    });
+            return CloneJob.FindStartFailure(input, clone) is { } failure
+                ? Conclude(
+                    job,
+                    input,
+                    clone,
+                    $"the new version was not tried, because the current one fails on the clone: {failure}"
+                )
+                : StepResult.Wait($"starting the current version on {clone.Name}");
+        });
 
     private static StepResult Update(Job job, StepInput input) => CloneJob.WithClone(job, input, clone =>
-    {
-        var waiting = StepResult.Wait($"updating {clone.Name} to the new version");
-        if (job.Get(NextSpec) is { Length: > 0 } next)
         {
-            return waiting with
+            var waiting = StepResult.Wait($"updating {clone.Name} to the new version");
+            if (job.Get(NextSpec) is { Length: > 0 } next)
             {
-                Job = job.With(NextSpec, "").With(AppliedAtMs, input.NowMs),
-                CloneChange = new CloneChange(clone.Name, SpecJson.Read(next)),
-            };
-        }
+                return waiting with
+                {
+                    Job = job.With(NextSpec, "").With(AppliedAtMs, input.NowMs),
+                    CloneChange = new CloneChange(clone.Name, SpecJson.Read(next)),
+                };
+            }
 
-        var elapsedMs = Math.Max(0, input.NowMs - job.Get(AppliedAtMs));
-        var timed = job.With(UpdateMs, elapsedMs);
-        if (FindUpdateFailure(input, clone) is { } failure)
-        {
-            return Conclude(timed, input, clone, $"the new version failed after {Seconds(elapsedMs)}: {failure}");
-        }
+            var elapsedMs = Math.Max(0, input.NowMs - job.Get(AppliedAtMs));
+            var timed = job.With(UpdateMs, elapsedMs);
+            if (FindUpdateFailure(input, clone) is { } failure)
+            {
+                return Conclude(timed, input, clone, $"the new version failed after {Seconds(elapsedMs)}: {failure}");
+            }
 
-        var isFinished = clone.Update.Stage == UpdateStage.None && CloneJob.FindUnready(input, clone) is null;
-        return isFinished ? Conclude(timed, input, clone, failure: "") : waiting;
-    });
+            var isFinished = clone.Update.Stage == UpdateStage.None && CloneJob.FindUnready(input, clone) is null;
+            return isFinished ? Conclude(timed, input, clone, failure: "") : waiting;
+        });
 
     private static string? FindUpdateFailure(StepInput input, Component clone)
     {

@@ -261,7 +261,10 @@ public static class MoveJob
             )
         )
         {
-            return new StepResult(StepOutcome.End, $"{instance} was moved to {job.Get(To)}, but its assignment has changed since");
+            return new StepResult(
+                StepOutcome.End,
+                $"{instance} was moved to {job.Get(To)}, but its assignment has changed since"
+            );
         }
 
         if (input.IsRemoved(assignment.Node))

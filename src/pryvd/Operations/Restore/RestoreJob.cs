@@ -375,13 +375,19 @@ public static class RestoreJob
             yield break;
         }
 
-        if (spec.Hooks.ContainsKey(HookNames.CheckRestore) && PartAssignments.ForHook(assignment, HookNames.CheckRestore).Spec.Image is not null)
+        if (
+            spec.Hooks.ContainsKey(HookNames.CheckRestore)
+            && PartAssignments.ForHook(assignment, HookNames.CheckRestore).Spec.Image is not null
+        )
         {
             yield return HookNames.CheckRestore;
         }
 
         // Until 0.6: a node of version 0.4 does not thaw restored data by itself.
-        if (spec.Hooks.ContainsKey(HookNames.Thaw) && input.State.Nodes.Find(assignment.Node)?.CommandVersion < CommandVersions.Fifth)
+        if (
+            spec.Hooks.ContainsKey(HookNames.Thaw)
+            && input.State.Nodes.Find(assignment.Node)?.CommandVersion < CommandVersions.Fifth
+        )
         {
             yield return HookNames.Thaw;
         }

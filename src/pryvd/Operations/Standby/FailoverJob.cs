@@ -275,7 +275,10 @@ public static class FailoverJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment || assignment.HomeJob != job.Id)
         {
-            return new StepResult(StepOutcome.End, $"{instance} was assigned to {job.Get(To)}, but its assignment has changed since");
+            return new StepResult(
+                StepOutcome.End,
+                $"{instance} was assigned to {job.Get(To)}, but its assignment has changed since"
+            );
         }
 
         if (

@@ -33,7 +33,8 @@ public static class RemainingCopies
             };
             if (!isClean)
             {
-                var isLiveClone = copy is { Role: CopyRole.Home, Reason: CopyReason.None } && clones.Contains(copy.Instance!.Value);
+                var isLiveClone =
+                    copy is { Role: CopyRole.Home, Reason: CopyReason.None } && clones.Contains(copy.Instance!.Value);
                 yield return isLiveClone ? copy with { Reason = CopyReason.Cloned } : copy;
             }
         }

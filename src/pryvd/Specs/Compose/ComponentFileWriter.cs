@@ -65,7 +65,8 @@ internal sealed class ComponentFileWriter
     public void Add(string key, ILookup<string, string> entries) =>
         Map(key, entries.Select(same => (same.Key, OneOrList([.. same.Select(YamlQuoting.Format)]))));
 
-    private static string OneOrList(IReadOnlyList<string> values) => values is [var only] ? only : $"[{string.Join(", ", values)}]";
+    private static string OneOrList(IReadOnlyList<string> values) =>
+        values is [var only] ? only : $"[{string.Join(", ", values)}]";
 
     private void Map(string key, IEnumerable<(string Key, string Value)> formatted)
     {

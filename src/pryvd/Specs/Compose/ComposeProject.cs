@@ -68,7 +68,10 @@ public static partial class ComposeProject
         ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
         return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null)
         {
-            Unset = interpolator.Unset, Record = project.Record, Services = project.Services, MissingData = [.. notes.MissingData.DistinctBy(note => note.Advice)],
+            Unset = interpolator.Unset,
+            Record = project.Record,
+            Services = project.Services,
+            MissingData = [.. notes.MissingData.DistinctBy(note => note.Advice)],
             Builds = builds,
         };
     }

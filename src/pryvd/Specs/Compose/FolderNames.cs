@@ -99,7 +99,9 @@ internal sealed partial class FolderNames
     public IReadOnlyList<string> Displaced() =>
         [
             .. _folders
-                .Where(entry => entry.Value.IsWritten && OuterOf(entry.Key) is { } outer && NameWithin(outer, entry.Key) != entry.Value.Name)
+                .Where(entry =>
+                    entry.Value.IsWritten && OuterOf(entry.Key) is { } outer && NameWithin(outer, entry.Key) != entry.Value.Name
+                )
                 .Select(entry => entry.Key)
                 .Order(StringComparer.Ordinal),
         ];
@@ -123,7 +125,10 @@ internal sealed partial class FolderNames
         new(
             _environment.Machine,
             _environment.Folder,
-            new SortedDictionary<string, RecordedFolder>(_folders.ToDictionary(entry => Display(entry.Key), entry => entry.Value), StringComparer.Ordinal)
+            new SortedDictionary<string, RecordedFolder>(
+                _folders.ToDictionary(entry => Display(entry.Key), entry => entry.Value),
+                StringComparer.Ordinal
+            )
         );
 
     /// <summary>Derives a folder name from a path.</summary>

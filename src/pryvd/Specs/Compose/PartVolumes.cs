@@ -169,7 +169,10 @@ internal sealed partial class PartVolumes
 
         if (!volume.IsReadOnly)
         {
-            AddNote(volume, $"{volume.Source} is mounted read-only; if the program changes it, mount its folder instead, otherwise add :ro");
+            AddNote(
+                volume,
+                $"{volume.Source} is mounted read-only; if the program changes it, mount its folder instead, otherwise add :ro"
+            );
         }
     }
 
@@ -196,7 +199,10 @@ internal sealed partial class PartVolumes
 
         if (!_environment.IsApplied)
         {
-            AddNote(volume, $"{volume.Source} is sent to the nodes as a bundle each time the component is applied, so keep it at that path");
+            AddNote(
+                volume,
+                $"{volume.Source} is sent to the nodes as a bundle each time the component is applied, so keep it at that path"
+            );
         }
     }
 
@@ -240,7 +246,10 @@ internal sealed partial class PartVolumes
 
         if (!isPopulated && !_folders.IsKnown(volume) && _projectFiles.IsLeftBehind(volume))
         {
-            _service.Keys.AddMissingData(volume.At, $"{volume.Source} is not text or is too large, so it would start empty; {HowToCopy}");
+            _service.Keys.AddMissingData(
+                volume.At,
+                $"{volume.Source} is not text or is too large, so it would start empty; {HowToCopy}"
+            );
         }
     }
 
@@ -251,7 +260,12 @@ internal sealed partial class PartVolumes
         if (_environment.IsTakenOver || folder.IsDetached || HasOwnBundles)
         {
             _folders.SetRecord(volume, folder with { IsDetached = folder.IsDetached || _environment.IsTakenOver });
-            if (folder.IsDetached && !_environment.IsTakenOver && ProjectFolders.IsConfigLocation(volume) && _environment.FilesIn(volume.Source).Count > 0)
+            if (
+                folder.IsDetached
+                && !_environment.IsTakenOver
+                && ProjectFolders.IsConfigLocation(volume)
+                && _environment.FilesIn(volume.Source).Count > 0
+            )
             {
                 AddNote(
                     volume,

@@ -67,7 +67,9 @@ internal sealed partial class ProjectFolders
                 .Select(volume => volume.Source)
                 .Concat(Names.All.Where(entry => entry.Value.IsWritten).Select(entry => Names.Display(entry.Key)))
         );
-        _dataMounts = mounts.FindAll(mount => !IsHostMount(mount.Volume) && (!IsConfiguration(mount.Volume) || HasNothingToSend(mount.Volume)));
+        _dataMounts = mounts.FindAll(mount =>
+            !IsHostMount(mount.Volume) && (!IsConfiguration(mount.Volume) || HasNothingToSend(mount.Volume))
+        );
         AssignNames();
         _displaced = Names.Displaced();
     }
@@ -122,7 +124,8 @@ internal sealed partial class ProjectFolders
     /// <summary>
     /// Whether the cluster already stores the volume's data, either directly or inside an enclosing volume or host folder.
     /// </summary>
-    public bool IsKnown(ServiceVolume volume) => _known.Contains(SourceOf(volume)) || ProjectPath.Ancestors(SourceOf(volume)).Any(_known.Contains);
+    public bool IsKnown(ServiceVolume volume) =>
+        _known.Contains(SourceOf(volume)) || ProjectPath.Ancestors(SourceOf(volume)).Any(_known.Contains);
 
     /// <summary>
     /// Whether the volume contains static configuration that no service writes to. A writable mount of the whole project folder
@@ -140,7 +143,8 @@ internal sealed partial class ProjectFolders
     /// Whether a host mount exposes an old compose data location. That data is now stored in the instance's data folder.
     /// </summary>
     public bool ShowsOldData(ServiceVolume volume) =>
-        EngineVolumes().IsMatch(volume.Source) || _dataMounts.Exists(mount => ProjectPath.IsBelow(mount.Source, SourceOf(volume)));
+        EngineVolumes().IsMatch(volume.Source)
+        || _dataMounts.Exists(mount => ProjectPath.IsBelow(mount.Source, SourceOf(volume)));
 
     /// <summary>Whether the volume is mounted at a path where programs only read provided files, such as /etc.</summary>
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
@@ -155,7 +159,9 @@ internal sealed partial class ProjectFolders
             .Parts.SelectMany(part => part.Folders.Select(folder => (Part: part.Name, Target: folder.Key, Name: folder.Value)))
             .Where(folder => !ExistingFolders.IsPrivate(folder.Name) && Existing.Describe(folder.Name)!.IsWritten)
             .Where(folder => !ProjectPath.Ancestors(folder.Name).Append(folder.Name).Any(_usedNames.Contains));
-        var added = _dataMounts.FindAll(mount => !IsKnown(mount.Volume) && !_environment.Versions.Any(version => Has(version, mount)));
+        var added = _dataMounts.FindAll(mount =>
+            !IsKnown(mount.Volume) && !_environment.Versions.Any(version => Has(version, mount))
+        );
         foreach (var (part, target, name) in unmounted)
         {
             var source = Names.All.FirstOrDefault(entry => entry.Value.Name == name).Key;
@@ -195,7 +201,10 @@ internal sealed partial class ProjectFolders
 
     private bool BelongsToMachine(ServiceVolume volume) =>
         volume.IsPath
-        && (_propagated.Overlaps(volume.Source, _ => true) || (volume.Source.StartsWith('/') && SystemPaths().IsMatch(volume.Source)));
+        && (
+            _propagated.Overlaps(volume.Source, _ => true)
+            || (volume.Source.StartsWith('/') && SystemPaths().IsMatch(volume.Source))
+        );
 
     private void InferUnrecorded(List<Mount> mounts)
     {
@@ -320,7 +329,10 @@ internal sealed partial class ProjectFolders
     private static partial Regex SystemPaths();
 
     // Matches the folders in which container engines store volumes, and their parent folders.
-    [GeneratedRegex(@"^/var(/lib)?\z|/(docker|containers/storage)/volumes(/|\z)|^/var/lib/(docker|containers(/storage)?)\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^/var(/lib)?\z|/(docker|containers/storage)/volumes(/|\z)|^/var/lib/(docker|containers(/storage)?)\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex EngineVolumes();
 
     private sealed record Mount(string Source, Service Service, ServiceVolume Volume);

@@ -118,7 +118,8 @@ internal sealed class ProjectPorts
     }
 
     /// <summary>Returns the name of a routed port.</summary>
-    public string NameOf(Service service, int number) => RoutedPort(service, number, ServicePart.NetworkOf(service, _services) == "node");
+    public string NameOf(Service service, int number) =>
+        RoutedPort(service, number, ServicePart.NetworkOf(service, _services) == "node");
 
     /// <summary>
     /// Returns the name of the port that receives a route's requests, and adds the port if it is not published.

@@ -119,6 +119,8 @@ public sealed record ServiceBuild(string Image, string Context, IReadOnlyList<st
         var name = reference is null ? build.Fill(item) : reference.Text("source") ?? "";
         var id = reference?.Text("target") ?? name;
         var definition = document.Child("secrets").Child(name);
-        return definition.Path("file") is { } file ? $"id={id},src={file}" : $"id={id},env={definition.Text("environment") ?? name}";
+        return definition.Path("file") is { } file
+            ? $"id={id},src={file}"
+            : $"id={id},env={definition.Text("environment") ?? name}";
     }
 }

@@ -36,7 +36,12 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         program.Restart(
             _restart,
             _deploy,
-            ServiceHealth.Write(service, argument => ConvertArgument("healthcheck", argument), port => ServiceRoutes.NameOf(port, others.PortsOf(service)), _component),
+            ServiceHealth.Write(
+                service,
+                argument => ConvertArgument("healthcheck", argument),
+                port => ServiceRoutes.NameOf(port, others.PortsOf(service)),
+                _component
+            ),
             "as in compose; remove this to restart an instance that fails its checks"
         );
         ServiceResources.Write(service, _deploy, _component);

@@ -47,7 +47,11 @@ internal sealed class ServicePart(
             component.Add("networks", shared);
         }
 
-        program.Restart(restart, _deploy, ServiceHealth.Write(service, ComposeInterpolator.ForComponent, port => ports.NameOf(service, port), component));
+        program.Restart(
+            restart,
+            _deploy,
+            ServiceHealth.Write(service, ComposeInterpolator.ForComponent, port => ports.NameOf(service, port), component)
+        );
         ServiceResources.Write(service, _deploy, component);
         volumes.Write(component);
         new PartSettings(

@@ -19,7 +19,9 @@ internal static class ServiceReader
         var environment = ServiceVariable.ReadAll(service, interpolator, composeEnvironment);
         var ports = ServicePort.ReadAll(service, interpolator);
         var routes = ServiceRoutes.Read(service, environment, ports, project);
-        var routedOnly = routes.All.Select(route => route.Port!.Value).Except(ports.Where(port => port.IsTcp).Select(port => port.Number));
+        var routedOnly = routes
+            .All.Select(route => route.Port!.Value)
+            .Except(ports.Where(port => port.IsTcp).Select(port => port.Number));
         return new Service(key, service)
         {
             Environment = environment,
@@ -80,7 +82,9 @@ internal static class ServiceReader
         ];
 
         string Reveal(string sealedText) =>
-            secrets.Aggregate(sealedText, (rest, secret) => rest.Replace(Placeholder(secret.Key), secret.Value, StringComparison.Ordinal));
+            secrets.Aggregate(sealedText, (rest, secret) =>
+                rest.Replace(Placeholder(secret.Key), secret.Value, StringComparison.Ordinal)
+            );
 
         static string Placeholder(string key) => ComposeInterpolator.Variable(ClusterVariables.Prefix + key);
     }

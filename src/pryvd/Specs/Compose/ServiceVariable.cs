@@ -34,7 +34,10 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
         }
 
         // A variable listed without a value overrides the env files. If it is not set in the caller's environment, it is removed.
-        var bare = PairsOf(service, interpolator).Select(pair => pair.Name).Except(own.Select(variable => variable.Name)).ToList();
+        var bare = PairsOf(service, interpolator)
+            .Select(pair => pair.Name)
+            .Except(own.Select(variable => variable.Name))
+            .ToList();
         return [.. variables.Where(variable => !bare.Contains(variable.Name))];
     }
 

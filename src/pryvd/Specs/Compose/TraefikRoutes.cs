@@ -90,7 +90,12 @@ internal static partial class TraefikRoutes
                 HostsOf(router.Rule)
                     .Where(host => !restrictedHosts.Contains(host))
                     .SelectMany(host =>
-                        PathsOf(router.Rule).Select(path => new HostRoute(host.ToLowerInvariant() + path, router.Backend.Port, router.Backend.IsHttps))
+                        PathsOf(router.Rule)
+                            .Select(path => new HostRoute(
+                                host.ToLowerInvariant() + path,
+                                router.Backend.Port,
+                                router.Backend.IsHttps
+                            ))
                     )
             )
             .ToList();
@@ -177,7 +182,10 @@ internal static partial class TraefikRoutes
     private static partial Regex Router();
 
     // Matches TCP and UDP routers, and the frontends of Traefik 1.
-    [GeneratedRegex(@"^traefik\.((tcp|udp)\.routers\.|([^.=]+\.)?frontend\.rule=)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"^traefik\.((tcp|udp)\.routers\.|([^.=]+\.)?frontend\.rule=)",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex OtherRouter();
 
     // Matches rules such as Host(`a.example`) || Host(`b.example`, `c.example`).

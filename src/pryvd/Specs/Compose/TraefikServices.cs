@@ -22,7 +22,9 @@ internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
     {
         if (name is null && _settings.Count > 1)
         {
-            return new TraefikBackend("the labels define several Traefik services and the router names none of them; Traefik rejects that too");
+            return new TraefikBackend(
+                "the labels define several Traefik services and the router names none of them; Traefik rejects that too"
+            );
         }
 
         var own = name?.Replace("@docker", "", StringComparison.Ordinal) ?? _settings.FirstOrDefault()?.Key;
@@ -33,7 +35,9 @@ internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
 
         if (!_settings.Contains(own) || ValueOf(own, "url") is not null)
         {
-            return new TraefikBackend($"the Traefik service '{Model.Clip.To(own, 64)}' is not a port of this container; add 'routes' in x-pryvd");
+            return new TraefikBackend(
+                $"the Traefik service '{Model.Clip.To(own, 64)}' is not a port of this container; add 'routes' in x-pryvd"
+            );
         }
 
         var scheme = ValueOf(own, "scheme")?.ToLowerInvariant() ?? "http";

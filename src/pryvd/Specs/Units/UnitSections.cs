@@ -17,7 +17,8 @@ internal static class UnitSections
     ).Split(' ');
 
     /// <summary>Keys that moved from [Service] to [Unit], and that systemd still reads in both.</summary>
-    private static readonly string[] MovedKeys = "StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument".Split(' ');
+    private static readonly string[] MovedKeys =
+        "StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument".Split(' ');
 
     /// <summary>Removes the settings that systemd ignores, with a note for each setting outside an extension section.</summary>
     /// <param name="own">The section of the unit's type: Service or Timer.</param>
@@ -50,7 +51,8 @@ internal static class UnitSections
             return "Install";
         }
 
-        var isCondition = key.StartsWith("Condition", StringComparison.Ordinal) || key.StartsWith("Assert", StringComparison.Ordinal);
+        var isCondition =
+            key.StartsWith("Condition", StringComparison.Ordinal) || key.StartsWith("Assert", StringComparison.Ordinal);
         return isCondition || UnitKeys.Contains(key) ? "Unit" : own;
     }
 }

@@ -24,13 +24,10 @@ public sealed class StandInTests
 
     public StandInTests()
     {
-        _world.Assign(Core0, (_, index) =>
-            Make.Assignment(Core0, index, Project()) with
-            {
-                Ports = new Dictionary<string, int> { ["web"] = Port },
-                SparePorts = new Dictionary<string, int> { ["web/spare"] = SparePort },
-            }
-        );
+        _world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, Project()) with { Ports = new Dictionary<string, int>
+                {
+                    ["web"] = Port,
+                }, SparePorts = new Dictionary<string, int> { ["web/spare"] = SparePort } });
         _world.RunFor(3_000);
         _world.Crash(_world.Run(Migrate)!, 0);
         _world.RunFor(3_000);
@@ -222,7 +219,10 @@ public sealed class StandInTests
             Routes = [new RouteSpec("shop.example", "web")],
             Parts =
             [
-                Part("web", ("migrate", PartStage.Done)) with { UpdateOrder = UpdateOrder.StartFirst },
+                Part("web", ("migrate", PartStage.Done)) with
+                {
+                    UpdateOrder = UpdateOrder.StartFirst,
+                },
                 Part("worker", ("migrate", PartStage.Done)),
                 Part("migrate", ("db", PartStage.Healthy)) with
                 {
@@ -243,14 +243,8 @@ public sealed class StandInTests
         };
 
     private void Update(long version) =>
-        _world.Assign(Core0, (old, _) =>
-            old! with
-            {
-                SpecVersion = old.SpecVersion + 1,
-                RunVersion = version,
-                Unchanged = new Dictionary<string, long> { ["db"] = 1 },
-            }
-        );
+        _world.Assign(Core0, (old, _) => old! with { SpecVersion = old.SpecVersion + 1, RunVersion = version, Unchanged =
+                    new Dictionary<string, long> { ["db"] = 1 } });
 
     private IEnumerable<string> Running() =>
         _world.Alive.Select(run => $"{run.Instance.Part} {run.SpecVersion}").Order(StringComparer.Ordinal);

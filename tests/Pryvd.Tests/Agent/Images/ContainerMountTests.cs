@@ -25,7 +25,9 @@ public sealed class ContainerMountTests : IDisposable
     [RootFact]
     public void Files_that_version_0_4_wrote_into_the_outer_folder_stay_visible()
     {
-        Sh.Run($"cd {Home}; mkdir -p parts/app/www/up/a up/a site/in; echo new >parts/app/www/up/a/one; touch up/a/two site/in/three");
+        Sh.Run(
+            $"cd {Home}; mkdir -p parts/app/www/up/a up/a site/in; echo new >parts/app/www/up/a/one; touch up/a/two site/in/three"
+        );
         Sh.Run($"cd {Home}; echo old >up/a/one; touch -d 2020-01-01 up/a/one");
 
         for (var start = 0; start < 2; start++)
@@ -79,7 +81,10 @@ public sealed class ContainerMountTests : IDisposable
 
     private ContainerRequest Request(string folders)
     {
-        var named = folders.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => pair[1]);
+        var named = folders
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(pair => pair.Split('='))
+            .ToDictionary(pair => pair[0], pair => pair[1]);
         var version = Directory.CreateDirectory(_folder.In($"version-{Guid.NewGuid()}")).FullName;
         return new ContainerRequest(version, Home, [.. named.Keys]) { PartFolder = "/parts/app", Folders = named };
     }
@@ -114,7 +119,11 @@ public sealed class ContainerMountTests : IDisposable
         string.Join(
             ' ',
             Directory
-                .GetFiles(folder, "*", new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint })
+                .GetFiles(
+                    folder,
+                    "*",
+                    new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint }
+                )
                 .Order(StringComparer.Ordinal)
                 .Select(file => $"{Path.GetRelativePath(folder, file)}={File.ReadAllText(file).TrimEnd('\n')}")
         );

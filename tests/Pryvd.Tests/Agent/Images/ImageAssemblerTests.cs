@@ -50,7 +50,15 @@ public sealed class ImageAssemblerTests : IDisposable
     {
         var uploads = new Dictionary<string, string> { [Digest([1])] = await StoreAsync(Pack([2])) };
 
-        await Assert.ThrowsAsync<InvalidDataException>(() => _assembler.AssembleAsync(Config([[1]]), uploads, default));
+        await Assert.ThrowsAsync<InvalidDataException>(() =>
+            _assembler.AssembleAsync(
+                Config([
+                    [1],
+                ]),
+                uploads,
+                default
+            )
+        );
         Assert.Equal([Digest([1])], _assembler.Missing([Digest([1])]));
     }
 
@@ -65,7 +73,14 @@ public sealed class ImageAssemblerTests : IDisposable
             await RandomAccess.WriteAsync(file, new byte[100], stored.Offset + 100);
         }
 
-        await Assert.ThrowsAsync<ArtifactException>(() => AssembleAsync([shared, [1]], [[1]]));
+        await Assert.ThrowsAsync<ArtifactException>(() =>
+            AssembleAsync(
+                [shared, [1]],
+                [
+                    [1],
+                ]
+            )
+        );
         Assert.Equal([Digest(shared)], _assembler.Missing([Digest(shared)]));
     }
 
@@ -73,7 +88,20 @@ public sealed class ImageAssemblerTests : IDisposable
     public async Task Artifacts_that_are_not_images_are_ignored()
     {
         var random = new Random(3);
-        var image = await File.ReadAllBytesAsync(_store.Find((await AssembleAsync([[1]], [[1]])).Sha256)!);
+        var image = await File.ReadAllBytesAsync(
+            _store.Find(
+                (
+                    await AssembleAsync(
+                        [
+                            [1],
+                        ],
+                        [
+                            [1],
+                        ]
+                    )
+                ).Sha256
+            )!
+        );
         for (var round = 0; round < 40; round++)
         {
             await StoreAsync(round % 2 == 0 ? Bytes(random, round * 100) : image[..random.Next(image.Length)]);

@@ -114,7 +114,9 @@ public sealed class CloneJobTests
 
         var places = Enumerable
             .Range(0, 2)
-            .Select(ordinal => DataResidency.SpecOf(_records.State, new InstanceId("test", ordinal), Running.Components["test"].Spec))
+            .Select(ordinal =>
+                DataResidency.SpecOf(_records.State, new InstanceId("test", ordinal), Running.Components["test"].Spec)
+            )
             .Select(spec => Assert.Single(Assert.Single(spec.Constraints).Values));
 
         Assert.Equal(["n1", "n2"], places);

@@ -17,9 +17,26 @@ public sealed class ProjectEditTests
     private const string Cache = "/cache";
 
     /// <summary>PRYVD_EDITED_PROJECTS raises the number for a longer search.</summary>
-    private static readonly int Projects = int.TryParse(Environment.GetEnvironmentVariable("PRYVD_EDITED_PROJECTS"), out var count) ? count : 40;
+    private static readonly int Projects = int.TryParse(
+        Environment.GetEnvironmentVariable("PRYVD_EDITED_PROJECTS"),
+        out var count
+    )
+        ? count
+        : 40;
 
-    private static readonly string[] Paths = [".", "./x", "./x/sub", "./x/sub/sub", "./y/sub", "./y", "./data", "./x-sub", "/srv/x", "/srv/x/sub"];
+    private static readonly string[] Paths =
+    [
+        ".",
+        "./x",
+        "./x/sub",
+        "./x/sub/sub",
+        "./y/sub",
+        "./y",
+        "./data",
+        "./x-sub",
+        "/srv/x",
+        "/srv/x/sub",
+    ];
     private static readonly string[] Keys = ["data", "y-sub", "x-sub", "files"];
     private static readonly string[] Targets = ["/a", "/b", "/a/sub", "/b/c/d", "/data"];
     private static readonly string[] Subfolders = ["", "/sub", "/x/sub"];
@@ -36,7 +53,9 @@ public sealed class ProjectEditTests
             var history = $"seed {seed}";
             for (var step = 0; step < Edits; step++)
             {
-                var edited = Enumerable.Range(0, step == 0 ? 5 : random.Next(1, 3)).Aggregate(project, (last, _) => Edit(last, random));
+                var edited = Enumerable
+                    .Range(0, step == 0 ? 5 : random.Next(1, 3))
+                    .Aggregate(project, (last, _) => Edit(last, random));
                 var imported = cluster.Import(edited.Yaml);
                 if (imported.MissingData.Count > 0)
                 {
@@ -46,9 +65,13 @@ public sealed class ProjectEditTests
 
                 applied++;
                 project = edited;
-                history += $"\n--- {project.Yaml}\n{string.Join(' ', imported.Record.Sources.Select(item => $"{item.Key}={item.Value.Name}"))}";
+                history +=
+                    $"\n--- {project.Yaml}\n{string.Join(' ', imported.Record.Sources.Select(item => $"{item.Key}={item.Value.Name}"))}";
                 cluster.Apply(project, imported);
-                Assert.True(imported.Yaml == cluster.Import(project.Yaml).Yaml, $"a repeated apply changes the component\n{history}");
+                Assert.True(
+                    imported.Yaml == cluster.Import(project.Yaml).Yaml,
+                    $"a repeated apply changes the component\n{history}"
+                );
                 cluster.WriteAndCompare(step, history);
             }
         }
@@ -63,7 +86,15 @@ public sealed class ProjectEditTests
     {
         var environment = new ComposeEnvironment(_ => null, _ => null, _ => null) { Folder = Folder, IsApplied = true };
         var first = ComposeProject.Import("compose.yaml", Service(before), environment);
-        var second = ComposeProject.Import("compose.yaml", Service(now), environment with { Versions = [SpecOf(first)], Record = first.Record });
+        var second = ComposeProject.Import(
+            "compose.yaml",
+            Service(now),
+            environment with
+            {
+                Versions = [SpecOf(first)],
+                Record = first.Record,
+            }
+        );
 
         Assert.Equal(goesOn, second.MissingData.Count == 0);
     }
@@ -75,7 +106,9 @@ public sealed class ProjectEditTests
         var old = environment with { Versions = [SpecOf(ComposeProject.Import("compose.yaml", Service("pg:/db"), environment))] };
 
         Assert.Empty(ComposeProject.Import("compose.yaml", Service("pg:/db"), old).MissingData);
-        Assert.Single(ComposeProject.Import("compose.yaml", Service("db:/db") + "\nvolumes: { db: { name: shop_pg } }", old).MissingData);
+        Assert.Single(
+            ComposeProject.Import("compose.yaml", Service("db:/db") + "\nvolumes: { db: { name: shop_pg } }", old).MissingData
+        );
     }
 
     [Theory]
@@ -88,7 +121,14 @@ public sealed class ProjectEditTests
         var environment = new ComposeEnvironment(_ => null, _ => null, _ => false) { Folder = Folder, IsApplied = true };
         if (before > 0)
         {
-            var first = ComposeProject.Import("compose.yaml", Service(volume), environment with { Inspect = _ => new LocalContent(before) });
+            var first = ComposeProject.Import(
+                "compose.yaml",
+                Service(volume),
+                environment with
+                {
+                    Inspect = _ => new LocalContent(before),
+                }
+            );
             environment = environment with { Versions = [SpecOf(first)], Record = first.Record };
         }
 
@@ -129,12 +169,18 @@ public sealed class ProjectEditTests
                 services[at] = services[at] with { Image = random.Next(3), Mounts = [.. mounts.AsEnumerable().Reverse()] };
                 return project with { Services = [.. services.OrderBy(_ => random.Next())] };
             case 5:
-                return project with { Names = new Dictionary<string, string>(project.Names) { [Any(Keys)] = $"shop_{Any(Keys)}" } };
+                return project with
+                {
+                    Names = new Dictionary<string, string>(project.Names) { [Any(Keys)] = $"shop_{Any(Keys)}" },
+                };
             case 6 when mounts.Count > 0:
                 mounts.RemoveAt(mountAt);
                 break;
             case 7 when mounts.Count > 0:
-                mounts[mountAt] = mounts[mountAt] with { IsReadOnly = !mounts[mountAt].IsReadOnly && mounts[mountAt].Source.Length > 0 };
+                mounts[mountAt] = mounts[mountAt] with
+                {
+                    IsReadOnly = !mounts[mountAt].IsReadOnly && mounts[mountAt].Source.Length > 0,
+                };
                 break;
             case 8 when mounts.Count > 0 && mounts[mountAt].Source.Length > 0:
                 mounts[mountAt] = mounts[mountAt] with { Target = Any(Targets) };

@@ -9,11 +9,17 @@ public sealed class ServiceBuildTests
     [InlineData("{ target: prod }", "--target=prod .")]
     [InlineData("{ context: ./app, dockerfile: Prod }", "--file=./app/Prod ./app")]
     [InlineData("{ context: 'https://git.example/a.git', dockerfile: Prod }", "--file=Prod https://git.example/a.git")]
-    [InlineData("{ args: { A: 1, TOKEN: , UNSET: , B: '${TOKEN} b' } }", "--build-arg=A=1 --build-arg=TOKEN=t --build-arg=B=t b .")]
+    [InlineData(
+        "{ args: { A: 1, TOKEN: , UNSET: , B: '${TOKEN} b' } }",
+        "--build-arg=A=1 --build-arg=TOKEN=t --build-arg=B=t b ."
+    )]
     [InlineData("{ args: [A=, TOKEN, UNSET] }", "--build-arg=A= --build-arg=TOKEN=t .")]
     [InlineData("{ extra_hosts: { a: 10.0.0.1 }, labels: [x=y] }", "--label=x=y --add-host=a:10.0.0.1 .")]
     [InlineData("{ no_cache: true, pull: true, ssh: [default] }", "--ssh=default --no-cache --pull .")]
-    [InlineData("{ secrets: [key, { source: token, target: npm }] }", "--secret=id=key,src=./key.txt --secret=id=npm,env=TOKEN .")]
+    [InlineData(
+        "{ secrets: [key, { source: token, target: npm }] }",
+        "--secret=id=key,src=./key.txt --secret=id=npm,env=TOKEN ."
+    )]
     public void The_build_section_becomes_the_options_of_the_engine(string build, string expected)
     {
         var project = Import($"web: {{ build: {build} }}");

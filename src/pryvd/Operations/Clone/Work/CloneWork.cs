@@ -45,12 +45,17 @@ internal sealed class CloneWork(AgentContext context)
         await Task.Run(() => CopyStore.Delete(folder), cancel);
         var pauseLimit = StandbySchedule.MaxHold(state, isRunning: StandbySchedule.StoppedAtMs(state, assignment) is null);
         var pauseMs = ((int)pauseLimit.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-        await RunAsync([.. GuardLauncher.OwnCommand, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs], cancel);
+        await RunAsync(
+            [.. GuardLauncher.OwnCommand, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs],
+            cancel
+        );
         return CopyCatalog
-                .Create(context.Session)
-                .Scan()
-                .FirstOrDefault(copy => copy.Role == CopyRole.Staging && copy.Job == request.Job.Id && copy.Instance == assignment.Instance)
-                ?.Id
+            .Create(context.Session)
+            .Scan()
+            .FirstOrDefault(copy =>
+                copy.Role == CopyRole.Staging && copy.Job == request.Job.Id && copy.Instance == assignment.Instance
+            )
+            ?.Id
             ?? throw new WorkException($"the snapshot {folder} has disappeared");
     }
 
@@ -79,7 +84,10 @@ internal sealed class CloneWork(AgentContext context)
     }
 
     private Assignment RequireLocal(string name) =>
-        context.Session.Store.Read().State.Running.Assignments.On(context.Self.Node).FirstOrDefault(item => $"{item.Instance}" == name)
+        context
+            .Session.Store.Read()
+            .State.Running.Assignments.On(context.Self.Node)
+            .FirstOrDefault(item => $"{item.Instance}" == name)
         ?? throw new WorkException($"{name} is no longer on {context.Self.Name}");
 
     private async Task RunAsync(string[] command, CancellationToken cancel)

@@ -46,7 +46,12 @@ internal static class HomeStream
     private static BoundedCommand SendSnapshot(StreamRequest request, string home)
     {
         var job = request.Job;
-        var state = SourceStates.CreateForMove(request.Context.Self.Paths, MoveJob.InstanceOf(job), job.Id, job.Get(MoveJob.Verify));
+        var state = SourceStates.CreateForMove(
+            request.Context.Self.Paths,
+            MoveJob.InstanceOf(job),
+            job.Id,
+            job.Get(MoveJob.Verify)
+        );
         return SnapshotProcess.Own.SendForMove(home, state, MoveJob.IsFinalPass(job), job.Get(MoveJob.Limit) ?? 0);
     }
 

@@ -47,7 +47,11 @@ internal sealed class StandbyHistory(AgentContext context)
         {
             if (_lastErrors.GetValueOrDefault(instance) != failure.Message)
             {
-                context.Session.Context.Logger.LogWarning("The history of {Instance} has a gap: {Reason}", instance, failure.Message);
+                context.Session.Context.Logger.LogWarning(
+                    "The history of {Instance} has a gap: {Reason}",
+                    instance,
+                    failure.Message
+                );
             }
 
             _lastErrors[instance] = failure.Message;

@@ -99,7 +99,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         }
         catch (OutOfMemoryException)
         {
-            await Console.Error.WriteLineAsync("the list of the home's files and blocks does not fit into half of a node's memory");
+            await Console.Error.WriteLineAsync(
+                "the list of the home's files and blocks does not fit into half of a node's memory"
+            );
             return 1;
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)

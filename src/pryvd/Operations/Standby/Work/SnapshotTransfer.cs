@@ -165,7 +165,10 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
         if (remote.Failure is { } lost)
         {
             var kind = remote.IsRefused ? TransferFailure.Permanent : TransferFailure.Process;
-            throw new TransferException(remote.IsUnreachable ? TransferFailure.Unreachable : kind, ConnectionFailure.Reason(lost));
+            throw new TransferException(
+                remote.IsUnreachable ? TransferFailure.Unreachable : kind,
+                ConnectionFailure.Reason(lost)
+            );
         }
 
         throw new TransferException(

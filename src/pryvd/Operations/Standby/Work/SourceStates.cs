@@ -35,8 +35,7 @@ internal static class SourceStates
         return state;
     }
 
-    public static PeriodicTask Cleanup(AgentContext context) =>
-        new("the cleanup of snapshots", CleanupInterval, () =>
+    public static PeriodicTask Cleanup(AgentContext context) => new("the cleanup of snapshots", CleanupInterval, () =>
         {
             var state = context.Session.Store.Read().State;
             var sources = state.Running.Assignments.On(context.Self.Node).Where(assignment => assignment.Standby is not null);

@@ -70,7 +70,9 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     private static void RequireEqual(TreeReplica copy, TreeReplica original)
     {
         copy.Scan();
-        if (Manifests.Digest(copy.Manifest, ManifestDetail.Content) != Manifests.Digest(original.Manifest, ManifestDetail.Content))
+        if (
+            Manifests.Digest(copy.Manifest, ManifestDetail.Content) != Manifests.Digest(original.Manifest, ManifestDetail.Content)
+        )
         {
             copy.Distrust();
             original.Distrust();

@@ -112,7 +112,9 @@ internal static class StandbyStream
 
         if (!CopyPolicy.MayOverwriteStandby(assignment, request.Caller, request.Context.Session.Context.Trust.IsVerified))
         {
-            throw Errors.Conflict($"Node {self.Name} has not yet verified with a leader that its disk was not restored from an old image.");
+            throw Errors.Conflict(
+                $"Node {self.Name} has not yet verified with a leader that its disk was not restored from an old image."
+            );
         }
 
         var home = self.Paths.Home(instance);

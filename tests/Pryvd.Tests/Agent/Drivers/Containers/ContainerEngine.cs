@@ -203,9 +203,7 @@ public abstract class ContainerEngine : IDisposable
     {
         var started = Stopwatch.GetTimestamp();
         while (
-            Directory
-                .EnumerateDirectories("/proc")
-                .Any(folder => char.IsAsciiDigit(folder[^1]) && HasArgument(folder, Images))
+            Directory.EnumerateDirectories("/proc").Any(folder => char.IsAsciiDigit(folder[^1]) && HasArgument(folder, Images))
         )
         {
             Assert.True(Stopwatch.GetElapsedTime(started) < StartTimeout, "processes of the container engine do not exit");
