@@ -240,7 +240,7 @@ internal static class CommandTree
             NodeRoll.Create(globals),
             NodePlan.Create(globals),
             NodeTag.Create(globals),
-            globals.HasDaemon ? NodeUseBtrfs.Create(globals) : Verb.LinuxOnly(NodeUseBtrfs.Name),
+            globals.HasDaemon ? NodeUseBtrfs.Create(globals) : Verb.LinuxOnly("use-btrfs"),
             NodeWatch.Create(globals)
         );
 

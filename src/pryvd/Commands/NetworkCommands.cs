@@ -1,5 +1,4 @@
 using Pryv.Internal.V1;
-using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Rows;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;

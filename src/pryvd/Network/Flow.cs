@@ -3,8 +3,11 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Network;
 
-/// <summary>A connection that the kernel tracks: its client, the address that the client asked for, and where it leads.</summary>
-/// <param name="IsAnswered">False while the client still waits for the first packet of the server.</param>
+/// <summary>
+/// A connection tracked by the kernel: the client, the address that the client connected to, and the target that the connection
+/// is forwarded to.
+/// </summary>
+/// <param name="IsAnswered">False until the server has sent its first packet.</param>
 public sealed record Flow(Target Client, Service Service, Target Target, bool IsAnswered)
 {
     /// <summary>
@@ -15,7 +18,7 @@ public sealed record Flow(Target Client, Service Service, Target Target, bool Is
         var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var fields = words.Select(word => word.Split('=')).Where(field => field.Length == 2).ToLookup(f => f[0], f => f[1]);
 
-        // Each field appears twice: for the direction from the client, and for the replies.
+        // Each field appears twice in a conntrack line: once for the original direction and once for the reply direction.
         return
             words is [("tcp" or "udp") and var protocol, ..]
             && TargetOf(fields["src"].FirstOrDefault(), fields["sport"].FirstOrDefault()) is { } client

@@ -3,15 +3,18 @@ using Pryvd.Model.Networking;
 namespace Pryvd.Network;
 
 /// <summary>
-/// Edits the text of a hosts file. Programs read the file while it is being written, so a line that stays never changes its
-/// position: an outdated line is blanked, and a new line fills a blank one or is appended.
+/// Edits the text of a hosts file. Programs may read the file during a write, so unchanged lines keep their position. Outdated
+/// lines are blanked, and new lines replace blank ones or are appended.
 /// </summary>
 public static class HostsText
 {
     private const string Tag = " # pryvd";
 
-    /// <summary>Returns the text with exactly these names. Lines that pryvd did not write are left as they are.</summary>
-    /// <param name="owner">For a container, the network. The engine wrote some of its names into the file, without a tag.</param>
+    /// <summary>
+    /// Returns the hosts file text with pryvd's entries set to exactly these names. Other lines are left unchanged.
+    /// </summary>
+    /// <param name="owner">The private network, if this is a container's hosts file. The container engine wrote some of that
+    /// network's entries, without pryvd's marker.</param>
     public static string Update(string text, IEnumerable<NetworkName> names, PrivateNetwork? owner = null)
     {
         var wanted = names.Select(name => $"{name.Address} {name.Name}").ToList();
@@ -67,7 +70,7 @@ public static class HostsText
     }
 
     /// <summary>
-    /// Returns "ADDRESS NAME" for a line of pryvd, an empty string for a blanked line, and null for any other line.
+    /// Returns "ADDRESS NAME" for a line that pryvd manages, an empty string for a blanked line, and null for any other line.
     /// </summary>
     private static string? EntryOf(string line, PrivateNetwork? owner)
     {

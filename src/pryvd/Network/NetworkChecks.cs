@@ -10,13 +10,18 @@ namespace Pryvd.Network;
 /// <summary>A port of an instance, with its number on the instance's node.</summary>
 public sealed record InstancePort(InstanceId Instance, Node Node, PortSpec Port, int Number);
 
-/// <summary>Works out what turning the network on or off means for a cluster.</summary>
+/// <summary>Determines how enabling or disabling the private network would affect the cluster.</summary>
 public static class NetworkChecks
 {
-    /// <summary>Shorter prefixes are default routes, including the two halves of the internet that some VPNs add.</summary>
+    /// <summary>
+    /// Routes with a shorter prefix than this count as default routes. That includes the two routes with which some VPNs cover
+    /// the whole internet.
+    /// </summary>
     private const int MinPrefixBits = 8;
 
-    /// <summary>The ranges to try if the operator names none. They avoid the first choices of docker and podman.</summary>
+    /// <summary>
+    /// The address ranges to try if the operator specifies none. They avoid the ranges that Docker and Podman use first.
+    /// </summary>
     public static readonly IReadOnlyList<string> DefaultRanges =
     [
         "10.74.0.0/16",
@@ -33,13 +38,15 @@ public static class NetworkChecks
         where !item.Port.IsLocal
         select new InstancePort(assignment.Instance, node, item.Port, item.Number);
 
-    /// <summary>Returns the ports that anybody can reach only because the network is off.</summary>
+    /// <summary>Returns the ports that are exposed now but would be closed if the private network were enabled.</summary>
     public static IEnumerable<InstancePort> ExposedPorts(ClusterState state) =>
         state.Cluster?.Network is null && state.Nodes.Active.Any(node => IsPublicAddress(node.Host))
             ? Ports(state).Where(port => !port.Port.IsPublic && IsPublicAddress(port.Node.Host))
             : [];
 
-    /// <summary>Whether the host is an IP address that the internet routes. False for a host name, which may be either.</summary>
+    /// <summary>
+    /// Whether the host is a public IP address. False for a host name, which may resolve to a public or a private address.
+    /// </summary>
     public static bool IsPublicAddress(string host)
     {
         if (Ipv4.Parse(host) is { } address)
@@ -56,7 +63,7 @@ public static class NetworkChecks
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Returns the running instances that restart when the addresses of instances change.</summary>
+    /// <summary>Returns the running instances that would be restarted by a change of instance addresses.</summary>
     public static IEnumerable<InstanceId> Restarts(ClusterState state) =>
         from component in state.Running.Components.Values
         let restartsAll = NetworkCommands.ReadsAddress(component) || component.Spec.ProcessSpecs.Any(RendersAddress)

@@ -6,24 +6,22 @@ using Pryvd.Model.Networking;
 namespace Pryvd.Network;
 
 /// <summary>A host name in the private network.</summary>
-/// <param name="Spec">The component to which the name leads.</param>
+/// <param name="Spec">The component that the name resolves to.</param>
 public sealed record NetworkName(string Name, Ipv4 Address, ComponentSpec Spec)
 {
-    /// <summary>The part to which the name leads, or null for the whole component.</summary>
+    /// <summary>The part that the host name resolves to, or null for the whole component.</summary>
     public ComponentSpec? Part { get; init; }
 
-    /// <summary>Whether the name leads to one numbered instance.</summary>
+    /// <summary>Whether the host name resolves to one specific instance.</summary>
     public bool IsInstance { get; init; }
 }
 
-/// <summary>
-/// Lists the host names of the private network. If two things claim a name, the one that is listed first keeps it.
-/// </summary>
+/// <summary>Lists the host names of the private network. If a name is defined twice, the first definition wins.</summary>
 public static class NetworkNames
 {
     private const string Suffix = ".internal";
 
-    /// <summary>Returns the names that every program on every node can use.</summary>
+    /// <summary>Returns the host names that can be resolved throughout the cluster.</summary>
     public static IReadOnlyList<NetworkName> All(ClusterState state)
     {
         var specs = state.Running.Components.Values.Select(component => component.Spec).ToList();
@@ -31,7 +29,10 @@ public static class NetworkNames
         return Distinct(components.Concat(specs.SelectMany(spec => FurtherNames(state, spec))));
     }
 
-    /// <summary>Returns the short names of the programs in other components that share one of a container's networks.</summary>
+    /// <summary>
+    /// Returns the short host names that a container can resolve. They belong to programs of other components that share a
+    /// network with the container.
+    /// </summary>
     /// <param name="part">The container's part, or an empty string.</param>
     public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)
     {
@@ -40,7 +41,7 @@ public static class NetworkNames
             return [];
         }
 
-        // A container that is no part, such as that of the 'release' hook, is in the networks of all parts.
+        // A container that does not belong to a part, such as the 'release' hook's container, joins the networks of all parts.
         var found = own.PartProcesses.FirstOrDefault(item => item.Name == StandIns.OwnerOf(part)).Part;
         var processes = found is null ? own.ProcessSpecs : [found];
         var networks = processes.SelectMany(process => NetworksOf(own, process)).ToHashSet(StringComparer.Ordinal);

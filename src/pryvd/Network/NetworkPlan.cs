@@ -4,11 +4,11 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Network;
 
-/// <summary>The complete state that the private network must have on one node.</summary>
+/// <summary>The desired configuration of the private network on one node.</summary>
 /// <param name="Address">The node's own address in the network.</param>
 /// <param name="Peers">The other nodes, by public key.</param>
-/// <param name="Services">The targets of every stable address.</param>
-/// <param name="Elements">The elements of all other sets and maps in the node's table.</param>
+/// <param name="Services">The targets to which each stable service address is forwarded.</param>
+/// <param name="Elements">The elements of all other sets and maps in the node's nftables table.</param>
 public sealed record NetworkPlan(
     PrivateNetwork Network,
     Ipv4 Address,
@@ -17,7 +17,7 @@ public sealed record NetworkPlan(
     IReadOnlySet<TableElement> Elements
 )
 {
-    /// <summary>Whether a connection to a stable address may continue with the target that it was given.</summary>
+    /// <summary>Whether an existing connection to a service address may stay connected to its current target.</summary>
     public bool Allows(Flow flow)
     {
         var target = flow.Target;
@@ -30,7 +30,7 @@ public sealed record NetworkPlan(
         return targets is not null && targets.Allowed.Contains(target);
     }
 
-    /// <summary>Whether connections that an earlier plan allowed may have to be reset.</summary>
+    /// <summary>Whether switching from the earlier plan to this one may require resetting existing connections.</summary>
     public bool Revokes(NetworkPlan earlier) =>
         earlier.Services.Any(item =>
             Services.TryGetValue(item.Key, out var now) ? !now.AllowsAll(item.Value) : item.Value.Allowed.Length > 0
@@ -41,18 +41,20 @@ public sealed record NetworkPlan(
 /// <param name="Addresses">The private addresses of the node and of its containers, separated by commas.</param>
 public sealed record WireGuardPeer(string Host, string Addresses);
 
-/// <summary>A port at a stable address.</summary>
+/// <summary>A port at a component's stable service address.</summary>
 /// <param name="Protocol">tcp or udp, or empty for all ports and protocols.</param>
 public readonly record struct Service(Ipv4 Address, string Protocol, int Port)
 {
     public static Service AllPorts(Ipv4 address) => new(address, "", 0);
 }
 
-/// <param name="Port">0 keeps the port that the client asked for.</param>
+/// <summary>An address and port to which connections are forwarded.</summary>
+/// <param name="Port">0 leaves the destination port unchanged.</param>
 public readonly record struct Target(Ipv4 Address, int Port);
 
-/// <param name="Active">The targets of new connections. If there are none, new connections wait.</param>
-/// <param name="Allowed">The targets whose connections may continue. They include instances that are unhealthy or
+/// <summary>The forwarding targets of one service address.</summary>
+/// <param name="Active">The targets for new connections. If there are none, new connections wait.</param>
+/// <param name="Allowed">The targets whose existing connections may continue, including instances that are unhealthy or
 /// stopping.</param>
 public sealed record Targets(Target[] Active, Target[] Allowed)
 {
@@ -63,19 +65,19 @@ public sealed record Targets(Target[] Active, Target[] Allowed)
 /// <param name="Value">Empty for a set.</param>
 public readonly record struct TableElement(string Set, string Key, string Value = "");
 
-/// <summary>The inputs of a plan that only the node itself knows.</summary>
+/// <summary>The node-local inputs for computing the network configuration.</summary>
 /// <param name="Bind">The address on which instances listen, or null if it is not an IPv4 address.</param>
 public sealed record LocalNetwork(NodeId Node, Ipv4? Bind)
 {
     /// <summary>The address of each running container part in the network of its instance.</summary>
     public IReadOnlyDictionary<InstanceId, Ipv4> Containers { get; init; } = new Dictionary<InstanceId, Ipv4>();
 
-    /// <summary>The names of the bridges of container engines.</summary>
+    /// <summary>The names of the bridge interfaces that container engines have created.</summary>
     public IReadOnlyList<string> Bridges { get; init; } = [];
 
-    /// <summary>The nodes that do not report to the leader and do not answer through the tunnel either.</summary>
+    /// <summary>The nodes that neither report to the leader nor respond through the WireGuard tunnel.</summary>
     public IReadOnlySet<NodeId> Down { get; init; } = new HashSet<NodeId>();
 
-    /// <summary>Earlier assignments of this node whose programs may still be running.</summary>
+    /// <summary>Assignments that were removed from this node, but whose processes may still be running.</summary>
     public IReadOnlyList<Assignment> Departed { get; init; } = [];
 }

@@ -5,7 +5,7 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Network;
 
-/// <summary>Computes the plan of one node from its own copy of the state.</summary>
+/// <summary>Computes a node's private network configuration from its local copy of the cluster state.</summary>
 public sealed class NetworkPlanner
 {
     private readonly ClusterState _state;
@@ -18,22 +18,26 @@ public sealed class NetworkPlanner
     private NetworkPlanner(ClusterState state, LocalNetwork local, PrivateNetwork network) =>
         (_state, _local, _network) = (state, local, network);
 
-    /// <summary>How well an instance can take a new connection, from best to worst.</summary>
+    /// <summary>How ready an instance is to accept new connections, from best to worst.</summary>
     private enum Readiness
     {
         Healthy,
 
-        /// <summary>It was healthy, and its machine answers, but its daemon does not report.</summary>
+        /// <summary>
+        /// The instance was last reported healthy and its machine responds, but the node's daemon has stopped reporting.
+        /// </summary>
         Unconfirmed,
 
-        /// <summary>It should run, but it is starting or fails its checks.</summary>
+        /// <summary>The instance should be running, but is still starting or fails its health checks.</summary>
         Unhealthy,
 
         /// <summary>It only keeps the connections that it has.</summary>
         Leaving,
     }
 
-    /// <summary>Returns null if the network is off, or if the node does not belong to it.</summary>
+    /// <summary>
+    /// Computes the node's network configuration. Returns null if the private network is disabled or the node is not part of it.
+    /// </summary>
     public static NetworkPlan? Plan(ClusterState state, LocalNetwork local) =>
         state.AddressOf(AddressKeys.Node(local.Node)) is { } address
             ? new NetworkPlanner(state, local, state.Cluster!.Network!).Build(address)
@@ -97,7 +101,8 @@ public sealed class NetworkPlanner
         var parts = spec.Parts.Select(part => DeclarePart(spec, part)).ToList();
         foreach (var assignment in _state.Running.Assignments.ForComponent(spec.Name))
         {
-            // The members of a clustered program must find each other before any of them is healthy.
+            // Allow connections to unhealthy instances unless the component is replicated. Members of a clustered program must
+            // reach each other before any of them can become healthy.
             var worst = spec.IsReplicated ? Readiness.Unconfirmed : Readiness.Unhealthy;
             var instance = Declare(AddressKeys.Instance(assignment.Instance), ports, worst);
             var containers = AddContainers(assignment);
@@ -126,10 +131,11 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Declares the address of a part. The cluster knows only the health of the whole instance, so a part also takes connections
-    /// while another part makes the instance unhealthy.
+    /// Registers the service address of a part. The part receives connections even if another part makes the instance unhealthy,
+    /// because the cluster tracks health only per instance.
     /// </summary>
-    /// <returns>The part whose container has the address, and the candidates for all ports or for the declared ones.</returns>
+    /// <returns>The part whose container owns the address, and the candidate targets, either for all ports or for each declared
+    /// port.</returns>
     private (string Container, Candidates? AllPorts, List<(string, Candidates)> Declared) DeclarePart(
         ComponentSpec spec,
         ComponentSpec part
@@ -145,7 +151,9 @@ public sealed class NetworkPlanner
         return (part.Network.Length > 0 ? part.Network : part.Name, allPorts, []);
     }
 
-    /// <summary>Adds the services at one stable address. Returns each with the name of its port.</summary>
+    /// <summary>
+    /// Registers the service ports of one stable address. Returns the name and the candidate targets of each port.
+    /// </summary>
     private List<(string Port, Candidates Candidates)> Declare(string key, List<(PortSpec, int)> ports, Readiness worst)
     {
         var declared = new List<(string, Candidates)>();
@@ -189,7 +197,8 @@ public sealed class NetworkPlanner
                 continue;
             }
 
-            // New connections go to the process that serves. The other one, the stand-in or its owner, keeps its connections.
+            // During a start-first update, two processes run. New connections go to the process that is currently serving, and
+            // the other keeps its existing connections.
             var served = _state.Running.ServedPort(assignment, port);
             var isServed = served is not null && readiness == Readiness.Unhealthy;
             candidates.Add(new Target(address, served ?? number), isServed ? Readiness.Healthy : readiness);
@@ -198,7 +207,7 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Routes the addresses of an instance's containers. Returns the address at which this node reaches each part.
+    /// Adds routes for the addresses of an instance's containers. Returns the address at which this node reaches each part.
     /// </summary>
     private Dictionary<string, Ipv4> AddContainers(Assignment assignment)
     {
@@ -228,7 +237,9 @@ public sealed class NetworkPlanner
         return reachable;
     }
 
-    /// <summary>Returns null if the instance's connections must be reset.</summary>
+    /// <summary>
+    /// Returns how ready the instance is for new connections, or null if even its existing connections must be reset.
+    /// </summary>
     private Readiness? ReadinessOf(Assignment assignment)
     {
         if (!_nodes.TryGetValue(assignment.Node, out var found))
@@ -250,7 +261,8 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Closes this node's private ports, and leads from its private address to the address on which programs listen.
+    /// Blocks outside access to this node's private ports, and forwards traffic from the node's private address to the address on
+    /// which programs listen.
     /// </summary>
     private void AddOwnPorts()
     {
@@ -260,7 +272,7 @@ public sealed class NetworkPlanner
         _elements.UnionWith(closed.Except(open).Select(key => new TableElement(Ruleset.Closed, key)));
         if (_local.Bind is { } bind)
         {
-            // The engine itself translates the ports that it publishes.
+            // Skip ports that the container engine publishes, because the engine forwards those itself.
             var direct = assigned.Concat(_local.Departed).SelectMany(PortsOf).Where(item => item.Port.Inside is null);
             var published = assigned.SelectMany(PortsOf).Where(item => item.Port.Inside is not null);
             var keys = direct.SelectMany(KeysOf).Except(published.SelectMany(KeysOf));
@@ -273,7 +285,9 @@ public sealed class NetworkPlanner
             .ProtocolsOf(item.Port)
             .Select(name => string.Create(CultureInfo.InvariantCulture, $"{name} . {item.Number}"));
 
-    /// <summary>Collects the instances behind one service. New connections go to those with the best readiness.</summary>
+    /// <summary>
+    /// Collects the instances that can serve one service address. New connections go to the instances with the best readiness.
+    /// </summary>
     private sealed class Candidates(Readiness worst)
     {
         private readonly List<Target> _active = [];

@@ -4,8 +4,8 @@ using System.Text;
 namespace Pryvd.Network;
 
 /// <summary>
-/// Writes a plan as a script for nft. The rules are constant, and everything that depends on instances is an element of a set or
-/// a map, so a change of the plan only adds and deletes a few elements. DESIGN.md follows a packet through the rules.
+/// Converts a node's network configuration to an nft script. The rules never change. All instance-specific data is stored in sets
+/// and maps, so an update only adds and deletes a few elements. DESIGN.md explains how a packet passes through the rules.
 /// </summary>
 public static class Ruleset
 {
@@ -18,13 +18,17 @@ public static class Ruleset
     public const string MirrorA = "pryvd1";
     public const string MirrorB = "pryvd2";
 
-    /// <summary>The discard port. Nodes connect to it to measure the tunnel, and a refusal counts as an answer.</summary>
+    /// <summary>
+    /// The discard port. Nodes connect to it to probe the WireGuard tunnel; a refused connection counts as a response.
+    /// </summary>
     public const int ProbePort = 9;
 
-    /// <summary>The entries of a service with several targets. The number divides evenly among up to six targets.</summary>
+    /// <summary>
+    /// Number of load-balancing slots for a service with several targets. 60 divides evenly among up to six targets.
+    /// </summary>
     public const int Slots = 60;
 
-    /// <summary>The chain whose rules show that the table is intact.</summary>
+    /// <summary>The nftables chain that is inspected to verify that pryvd's table is intact.</summary>
     public const string IngressChain = "ingress_filter";
 
     public const string Bridges = "bridges";
@@ -46,7 +50,9 @@ public static class Ruleset
         return script.ToString();
     }
 
-    /// <summary>Returns a script that turns one plan's table into the other's, or an empty string if they are equal.</summary>
+    /// <summary>
+    /// Returns an nft script that updates the table from one configuration to the other, or an empty string if they are equal.
+    /// </summary>
     public static string Difference(NetworkPlan before, NetworkPlan after)
     {
         var (old, now) = (before.Elements.ToHashSet(), after.Elements.ToHashSet());
@@ -74,7 +80,8 @@ public static class Ruleset
                 : ("port", Text($"{service.Address} . {service.Protocol} . {service.Port}"));
         var active = targets.Active;
 
-        // Each node starts at another target, so that the nodes together use all targets even if there are more than slots.
+        // Each node fills its load-balancing slots starting at a different target. This way all targets get traffic even if there
+        // are more targets than slots.
         var first = (int)(plan.Address.Value % int.MaxValue / 2);
         return active.Length switch
         {

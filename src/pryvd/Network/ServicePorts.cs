@@ -2,14 +2,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Network;
 
-/// <summary>Decides at which numbers the ports of a component are reachable at its stable addresses.</summary>
+/// <summary>Determines the port numbers that a component exposes at its stable addresses in the private network.</summary>
 public static class ServicePorts
 {
     private const int Http = 80;
 
     /// <summary>
-    /// Returns each port with its number. If the file gives no number, the first port that a route names gets 80, and other
-    /// ports are left out. Of two ports with the same number, the first one counts.
+    /// Returns each port with its number at the component's stable address. Among ports without a number in the component file,
+    /// the first one used by a route gets 80, and the others are omitted. If two ports have the same number, the first wins.
     /// </summary>
     /// <param name="part">Only the ports of this part, or null for all.</param>
     public static IEnumerable<(PortSpec Port, int Number)> For(ComponentSpec spec, string? part = null)
@@ -22,7 +22,9 @@ public static class ServicePorts
         return numbered.Concat(routed).DistinctBy(item => (item.Item2, item.Item1.Protocol));
     }
 
-    /// <summary>Whether the part's address leads to its container at every port, and not only at the declared ones.</summary>
+    /// <summary>
+    /// Whether all ports of the part's address are forwarded to its container, rather than only the declared ports.
+    /// </summary>
     public static bool HasAllPorts(ComponentSpec part) =>
         part is { Image: not null, Network: not (PartNetwork.Node or PartNetwork.None) };
 

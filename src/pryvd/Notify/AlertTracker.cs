@@ -13,14 +13,14 @@ internal sealed class AlertTracker
     /// </summary>
     public static readonly TimeSpan Debounce = TimeSpan.FromMinutes(1);
 
-    /// <summary>An outage is sent after it has lasted this long. Deployments cause shorter ones.</summary>
+    /// <summary>How long an outage must last before a notification is sent. Shorter outages occur during deployments.</summary>
     public static readonly TimeSpan OutageDebounce = TimeSpan.FromSeconds(20);
 
     private readonly Dictionary<string, TrackedAlert> _all = new(StringComparer.Ordinal);
     private TimeSpan? _startedAt;
     private TimeSpan _now;
 
-    /// <summary>The alerts that are active now and have outlasted their debounce time, the worst first.</summary>
+    /// <summary>The alerts that are active now and have lasted longer than their debounce time, most severe first.</summary>
     public IReadOnlyList<Notice> Firing { get; private set; } = [];
 
     /// <summary>Records the current alerts.</summary>
@@ -67,7 +67,7 @@ internal sealed class AlertTracker
     /// </summary>
     public bool IsResolved(string key) => !_all.ContainsKey(key) && _now - _startedAt >= Debounce;
 
-    /// <summary>Returns the cluster time at which an alert ended that has just been found to be resolved.</summary>
+    /// <summary>Returns the cluster time at which a just-resolved alert ended.</summary>
     public static long EndedMs(long sinceMs, long nowMs) => Math.Max(sinceMs, nowMs - (long)Debounce.TotalMilliseconds);
 
     private static TimeSpan DebounceOf(Notice notice) =>
@@ -78,7 +78,8 @@ internal sealed class AlertTracker
             _ => Debounce,
         };
 
-    /// <param name="same">Alerts with the same key, the worst first.</param>
+    /// <summary>Merges alerts that have the same key into one.</summary>
+    /// <param name="same">The alerts, most severe first.</param>
     private static Notice Merge(IReadOnlyList<Notice> same) =>
         same.Count == 1
             ? same[0]

@@ -5,10 +5,16 @@ using Pryvd.Model.Alerts;
 
 namespace Pryvd.Notify;
 
-/// <summary>Decides which changes of alerts the leader records. An alert causes a write when it begins, worsens and ends.</summary>
+/// <summary>
+/// Decides which alert changes the leader records as incidents. A record is written when an alert begins, becomes more severe, or
+/// ends.
+/// </summary>
 internal static class IncidentPlanner
 {
-    /// <summary>Further alerts are still shown and sent, but not recorded. The remaining room is reserved for losses.</summary>
+    /// <summary>
+    /// Maximum number of open incidents. Further alerts are still shown and sent, but not recorded. The remaining capacity is
+    /// reserved for data-loss incidents.
+    /// </summary>
     private const int MaxOpen = Incident.MaxCount / 2;
 
     /// <summary>Maximum number of closed incidents.</summary>
@@ -16,7 +22,7 @@ internal static class IncidentPlanner
 
     private static readonly TimeSpan Retention = TimeSpan.FromDays(30);
 
-    /// <summary>Returns the command that brings the recorded incidents up to date, or null if they are.</summary>
+    /// <summary>Returns the command that updates the recorded incidents, or null if nothing has changed.</summary>
     public static RecordIncidents? Plan(ClusterState state, AlertTracker tracker, long nowMs)
     {
         var command = new RecordIncidents();
@@ -47,7 +53,10 @@ internal static class IncidentPlanner
         return command.Put.Count + command.Remove.Count > 0 ? command : null;
     }
 
-    /// <summary>Returns the active losses and the unseen incidents that match one of the names, or all if there is no name.</summary>
+    /// <summary>
+    /// Returns the incidents to acknowledge: active data-loss incidents, and ended incidents that still need attention. If names
+    /// are given, only matching incidents are returned.
+    /// </summary>
     public static IReadOnlyList<Incident> ToAcknowledge(
         ClusterState state,
         IReadOnlyList<Notice> active,
@@ -62,7 +71,9 @@ internal static class IncidentPlanner
                 .Where(incident => names.Count == 0 || names.Any(name => Matches(incident, name))),
         ];
 
-    /// <summary>Returns true if the name is the incident's code, its subject with or without the type, or its component.</summary>
+    /// <summary>
+    /// Returns true if the name matches the incident's alert code, its component, or the affected object (as in node/n1 or n1).
+    /// </summary>
     public static bool Matches(Incident incident, string name)
     {
         var subject = Notice.SubjectOf(incident.Key);
@@ -72,7 +83,10 @@ internal static class IncidentPlanner
             || name == Notice.TopicOf(incident.Key);
     }
 
-    /// <summary>Acknowledged losses are removed last, because their records keep their causes from raising them again.</summary>
+    /// <summary>
+    /// Returns the incidents to delete. Acknowledged data-loss incidents are deleted last, because their records prevent the same
+    /// loss from being reported again.
+    /// </summary>
     private static IEnumerable<Incident> Expired(ClusterState state, long nowMs) =>
         state
             .Incidents.Values.Where(incident => !incident.IsOpen)

@@ -34,11 +34,13 @@ internal sealed record Notification(
 
     public bool IsEmpty => Firing.Count + Resolved.Count == 0;
 
-    /// <summary>True if the receiver learns of a critical alert, even if that alert has already ended.</summary>
+    /// <summary>True if this notification includes a critical alert, even one that has already ended.</summary>
     public bool IsUrgent =>
         Firing.Any(notice => notice.IsCritical) || Resolved.Any(alert => alert is { WasNotified: false, Worst.IsCritical: true });
 
-    /// <summary>The worst severity of what the receiver learns. Resolutions and tests are info.</summary>
+    /// <summary>
+    /// The highest severity among the alerts in this notification. Resolution and test messages have the severity info.
+    /// </summary>
     public AlertSeverity Severity =>
         this switch
         {
@@ -164,6 +166,6 @@ internal sealed record Notification(
 /// <param name="WasNotified">Whether the receiver was notified when the alert began.</param>
 internal sealed record ResolvedAlert(string Key, long LastedMs, bool WasNotified)
 {
-    /// <summary>The alert at its worst, or null if this leader does not know it.</summary>
+    /// <summary>The alert as it was at its highest severity, or null if this leader has no record of it.</summary>
     public Notice? Worst { get; init; }
 }

@@ -41,7 +41,7 @@ internal sealed record DiskEntry(
     public bool IsSameInode(DiskEntry other) =>
         (Inode, Device, Mode & KindBits) == (other.Inode, other.Device, other.Mode & KindBits);
 
-    /// <summary>The mtime in the format of <see cref="DiskCalls.SetTimes"/>, used as both access and modification time.</summary>
+    /// <summary>The mtime in the format of utimensat(2), used as both access and modification time.</summary>
     public long[] Times =>
         [Written / NanosPerSecond, Written % NanosPerSecond, Written / NanosPerSecond, Written % NanosPerSecond];
 

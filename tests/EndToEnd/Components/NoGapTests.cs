@@ -9,7 +9,8 @@ namespace EndToEnd.Components;
 /// <summary>A compose project with one web container is deployed again and again under load, through the example proxy.</summary>
 public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    // The web server has no health check, listens only after a second, and drops its open requests when it is stopped.
+    // The web server listens only after a second, and drops its open requests when it is stopped. Only its last version has a
+    // health check.
     private const string Project = """
         name: shop
         x-pryvd: { routes: { shop.example: web }, update: { healthy_for: 3s } }
@@ -32,6 +33,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
             stop_grace_period: 100ms
             restart: always
             x-pryvd: { restart: { loop_crashes: 2 } }
+            @CHECK
           worker:
             image: localhost/tiny:1
             command: [sh, -c, 'echo worker@VERSION >> /log/starts; exec sleep 1000']
@@ -51,6 +53,9 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
             restart: always
         volumes: { log: {} }
         """;
+
+    private const string HealthCheck =
+        "healthcheck: { test: [CMD, busybox, wget, -q, -O, /dev/null, 'http://127.0.0.1/cgi-bin/page?0'], interval: 1s }";
 
     private const int SlowSeconds = 5;
     private const int Rate = 20;
@@ -78,7 +83,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
         var unmigrated = await DeployAsync(4, migrate: "exit 1");
         unmigrated.Refused(1, "migrate failed: it exited with code 1");
         Assert.Contains("migration of 4", unmigrated.Out, StringComparison.Ordinal);
-        (await DeployAsync(5)).Ok();
+        (await DeployAsync(5, check: HealthCheck)).Ok();
         await Until.Holds(
             "the stand-in has stopped",
             () => Task.FromResult(!engine.Run("ps", "--format", "{{.Names}}").Contains("stand-in", StringComparison.Ordinal)),
@@ -110,7 +115,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
     private Task<CommandResult> ExecAsync(string script) =>
         PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "exec", "shop/db", "sh", "-c", script]);
 
-    private async Task<CommandResult> DeployAsync(int version, string web = "wait", string migrate = "true")
+    private async Task<CommandResult> DeployAsync(int version, string web = "wait", string migrate = "true", string check = "")
     {
         var file = Path.Combine(Directory.CreateDirectory(Nodes[0].PathOf("shop")).FullName, "compose.yaml");
         await File.WriteAllTextAsync(
@@ -119,6 +124,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
                 .Replace("@VERSION", $"{version}", StringComparison.Ordinal)
                 .Replace("@WEB", web, StringComparison.Ordinal)
                 .Replace("@MIGRATE", migrate, StringComparison.Ordinal)
+                .Replace("@CHECK", check, StringComparison.Ordinal)
         );
         // A deploy can outlast the harness's limit for a command, so the program's own timeout applies.
         string[] arguments = ["component", "apply", file, "--yes", "--timeout", "3m", "--socket", Nodes[0].Socket];

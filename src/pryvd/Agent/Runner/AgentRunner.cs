@@ -8,7 +8,6 @@ using Pryvd.Agent.HostInfo;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
-using Pryvd.Model.Jobs;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;

@@ -1,5 +1,4 @@
 using Pryv.V1;
-using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
 using Pryvd.Model;
 

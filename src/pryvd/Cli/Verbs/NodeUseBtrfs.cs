@@ -14,7 +14,7 @@ namespace Pryvd.Cli.Verbs;
 [SupportedOSPlatform("linux")]
 internal static class NodeUseBtrfs
 {
-    public const string Name = "use-btrfs";
+    private const string Name = "use-btrfs";
 
     public static Verb Create(GlobalOptions globals)
     {

@@ -97,12 +97,12 @@ public sealed record JobWork
         long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
 
     /// <summary>
-    /// Returns the pseudo instance id that identifies a job's commands in drivers and logs. The id cannot collide with a
-    /// component name.
+    /// Returns a synthetic instance id under which a job's commands are run and logged. The id cannot collide with a component
+    /// name.
     /// </summary>
     public static InstanceId RunOf(long job) => new(string.Create(CultureInfo.InvariantCulture, $"{RunPrefix}{job}"), 0);
 
-    /// <summary>Returns the paths that belong to jobs with lower numbers.</summary>
+    /// <summary>Returns the folders that belong to jobs older than the given job.</summary>
     public static IEnumerable<string> FoldersBefore(long job, IEnumerable<string> paths) =>
         paths.Where(path =>
             path.LastIndexOf($"/{RunPrefix}", StringComparison.Ordinal) is >= 0 and var at

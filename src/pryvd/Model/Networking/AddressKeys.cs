@@ -2,7 +2,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Networking;
 
-/// <summary>Names everything that has an address in the private network. The keys are stored, so they must not change.</summary>
+/// <summary>
+/// Builds the keys under which private network addresses are allocated. The keys are persisted, so their format must not change.
+/// </summary>
 public static class AddressKeys
 {
     private const string NodePrefix = "node/";
@@ -19,13 +21,15 @@ public static class AddressKeys
     public static string Instance(InstanceId instance) => $"instance/{instance.First}";
 
     /// <summary>
-    /// The address to which other nodes send the packets for one container. The key includes the node, so that connections to
-    /// the container's previous node can be told apart after a move.
+    /// Returns the key of a container's address in the private network. The key includes the node, so that after a move,
+    /// connections to the previous node can be identified.
     /// </summary>
     public static string Container(Assignment assignment, string part) =>
         $"{ContainerPrefix}{assignment.Instance}/{part}/{assignment.Node.Value}";
 
-    /// <summary>Whether the key stands for a stable address, which nodes translate to that of an instance.</summary>
+    /// <summary>
+    /// Whether the key identifies a stable service address, which nodes translate to the address of an instance.
+    /// </summary>
     public static bool IsService(string key) =>
         !key.StartsWith(NodePrefix, StringComparison.Ordinal) && !key.StartsWith(ContainerPrefix, StringComparison.Ordinal);
 
@@ -53,16 +57,16 @@ public static class AddressKeys
         return assignment.Instance.Copy == 0 ? keys.Prepend(Instance(assignment.Instance)) : keys;
     }
 
-    /// <summary>Whether the part is a container with an address of its own in the network of its instance.</summary>
+    /// <summary>Whether the part is a container with its own IP address in the instance's network.</summary>
     public static bool HasOwnNetwork(ComponentSpec part) => part is { Image: not null, Network.Length: 0 };
 
-    /// <summary>Returns the address for a key, or null if it has none or the network is off.</summary>
+    /// <summary>Returns the address allocated for a key, or null if there is none or the private network is disabled.</summary>
     public static Ipv4? AddressOf(this ClusterState state, string key) =>
         state.Cluster?.Network is { } network && state.Addresses.ByKey.TryGetValue(key, out var offset)
             ? network.At(offset)
             : null;
 
-    /// <summary>Returns the host at which instances on other nodes reach the instances on this node.</summary>
+    /// <summary>Returns the host name or IP address that instances on other nodes use to reach this node's instances.</summary>
     public static string InstanceHostOf(this ClusterState state, Node node) =>
         state.AddressOf(Node(node.Id))?.ToString() ?? node.Host;
 }

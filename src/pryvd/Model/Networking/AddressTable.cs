@@ -6,16 +6,23 @@ using System.Text;
 namespace Pryvd.Model.Networking;
 
 /// <summary>
-/// The addresses that are allocated in the private network, as offsets in its range, by <see cref="AddressKeys"/>.
+/// The allocated addresses of the private network. Maps each key (<see cref="AddressKeys"/>) to an offset within the network's
+/// address range.
 /// </summary>
 public sealed record AddressTable
 {
     public static readonly AddressTable Empty = new();
 
-    /// <summary>The first offsets of each half are skipped: they are the network's own address and the mirror.</summary>
+    /// <summary>
+    /// Number of reserved offsets at the start of each half of the address range. They cover the network address and the address
+    /// at which a node reaches its own instances.
+    /// </summary>
     private const int Reserved = 2;
 
-    /// <summary>Excludes the last offset of each half, because that of the upper half is the broadcast address.</summary>
+    /// <summary>
+    /// Number of allocatable addresses in each half of the range. The last offset is excluded, because in the upper half it is
+    /// the broadcast address.
+    /// </summary>
     private const int PoolSize = PrivateNetwork.HalfSize - Reserved - 1;
 
     public ImmutableDictionary<string, int> ByKey { get; private init; } = ImmutableDictionary<string, int>.Empty;
@@ -27,8 +34,9 @@ public sealed record AddressTable
     public AddressTable Remove(string key, int offset) => new() { ByKey = ByKey.Remove(key), Used = Used.Remove(offset) };
 
     /// <summary>
-    /// Returns a free offset, or null if there is none. The search starts at a hash of the key. A name therefore tends to get its
-    /// address back, and a client that remembers the address of a deleted component does not reach the next new one.
+    /// Returns a free address offset, or null if there is none. The search starts at a hash of the key, so a recreated name
+    /// usually gets its old address. It also keeps a deleted component's address, which clients may have cached, from going to
+    /// the next new component.
     /// </summary>
     public int? FindFree(string key)
     {

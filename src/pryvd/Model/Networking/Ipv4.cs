@@ -23,7 +23,7 @@ public readonly record struct Ipv4(uint Value)
         return address.ToString() == text ? address : null;
     }
 
-    /// <summary>Whether this address and the other one agree in their first bits.</summary>
+    /// <summary>Whether both addresses have the same prefix of the given length in bits.</summary>
     public bool SharesPrefix(Ipv4 other, int bits) => bits == 0 || (Value ^ other.Value) >> (32 - bits) == 0;
 
     public override string ToString() =>

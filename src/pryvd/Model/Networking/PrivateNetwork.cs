@@ -10,7 +10,7 @@ public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
     public const int HalfSize = 1 << 15;
     public const int DefaultPort = 7411;
 
-    /// <summary>Leaves room for WireGuard over IPv6 on the links of 1,460 bytes that some cloud providers have.</summary>
+    /// <summary>The default MTU. It leaves room for WireGuard over IPv6 on cloud networks with an MTU of 1,460 bytes.</summary>
     public const int DefaultMtu = 1380;
 
     private const int MinMtu = 1000;
@@ -27,10 +27,10 @@ public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
 
     public string Range => $"{First}/{PrefixBits}";
 
-    /// <summary>The half of the range that holds stable addresses.</summary>
+    /// <summary>The upper half of the address range, used for the stable addresses of components, in CIDR notation.</summary>
     public string ServiceRange => $"{At(HalfSize)}/{PrefixBits + 1}";
 
-    /// <summary>The address at which every node reaches its own instances as if they were on another node.</summary>
+    /// <summary>A special address through which a node reaches its own instances as if they were on another node.</summary>
     public Ipv4 Mirror => At(1);
 
     public Ipv4 At(int offset) => new(First.Value + (uint)offset);
@@ -43,7 +43,7 @@ public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
             ? first
             : null;
 
-    /// <summary>Whether the address is in a block that the internet does not route.</summary>
+    /// <summary>Whether the address is in a private range that is not routed on the internet.</summary>
     public static bool IsPrivate(Ipv4 address) =>
         PrivateBlocks.Any(block => address.SharesPrefix(Ipv4.Parse(block.First)!.Value, block.Bits));
 

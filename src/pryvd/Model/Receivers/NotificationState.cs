@@ -4,8 +4,8 @@ using Pryvd.Model.Alerts;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// Records which notifications were sent to a receiver, so that a new leader can resume. The state is saved after each message,
-/// and also while a message is delayed if an alert might resolve before the message is sent.
+/// Records which notifications were sent to a receiver, so that a new leader can resume. The state is saved after each message.
+/// It is also saved while a message is delayed, in case an alert resolves before it is sent.
 /// </summary>
 /// <param name="Receiver">Name of the receiver.</param>
 /// <param name="Error">Why the last messages could not be delivered, or empty after a successful delivery.</param>

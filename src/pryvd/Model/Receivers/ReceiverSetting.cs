@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// A notification receiver and its filters (V7), stored in a <c>pryvd.notify.NAME</c> variable. The variable is always a secret,
+/// A notification receiver and its filters, stored in a <c>pryvd.notify.NAME</c> variable. The variable is always a secret,
 /// because anyone who knows the receiver's URL can post messages.
 /// </summary>
 public sealed record ReceiverSetting
@@ -70,7 +70,8 @@ public sealed record ReceiverSetting
             : notice.Components;
 
     /// <summary>
-    /// Returns the group of the node that the notice names, or the groups of the nodes that host its components.
+    /// Returns the node groups that an alert concerns: the group of the affected node, or the groups of the nodes that host the
+    /// affected components.
     /// </summary>
     private static IEnumerable<string> GroupsOf(ClusterState state, Notice notice) =>
         notice.Subject.Split('/') is ["node", var name]

@@ -7,7 +7,7 @@ public static class AssignmentRow
 {
     public static byte[] Write(Assignment item) => Fields(item).Number("changed", item.Changed.Value).End();
 
-    /// <summary>Formats an assignment for an event, including the reason for the decision (O5).</summary>
+    /// <summary>Formats an assignment for an event, including the reason for the decision.</summary>
     public static string Show(Assignment item, string nodeName) => Fields(item).Text("node_name", nodeName).EndText();
 
     /// <summary>Parses a row.</summary>

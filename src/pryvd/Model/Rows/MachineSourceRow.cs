@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table machine_sources, keyed by source name.</summary>
+/// <summary>Serializes a row of the 'machine_sources' table, keyed by the name of the discovery source.</summary>
 public static class MachineSourceRow
 {
     public static byte[] Write(MachineSource source) =>

@@ -45,7 +45,10 @@ public static class TokenRow
             Uses = UsesOf(row),
         });
 
-    /// <summary>The row of a token for one node has no counters, so that it is the same in all versions.</summary>
+    /// <summary>
+    /// Returns how many nodes the token has admitted. Rows of single-use tokens store no counters, so that their format is the
+    /// same in all versions.
+    /// </summary>
     private static int UsesOf(RowReader row)
     {
         if (row.Has("uses"))

@@ -34,7 +34,10 @@ public static class UserTombstoneRow
     public static string Key(UserTombstone user) =>
         user.IsUnnamed ? PrefixOf(user.Instance) + PrunedKey : $"{PrefixOf(user.Instance)}{user.RemovedAt}/{user.Key}";
 
-    /// <summary>Returns the instance and position in a row key, or null if the key names no user.</summary>
+    /// <summary>
+    /// Extracts the instance and the log position of the user's removal from a row key. Returns null if the key does not contain
+    /// a user.
+    /// </summary>
     public static (InstanceId Instance, string Left)? ParseKey(string key) =>
         key.Split('/') is [var component, var ordinal, var position, _]
         && int.TryParse(ordinal, NumberStyles.None, CultureInfo.InvariantCulture, out var number)

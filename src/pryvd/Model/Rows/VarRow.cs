@@ -11,9 +11,8 @@ public static class VarRow
         RowKey.Write(buffer, $"{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>
-    /// Formats the key of a history row. The version comes first, so that recent rows of variables with similar change rates are
-    /// adjacent in the index. With the name first, each change touched a separate index page, and those pages made up a quarter
-    /// of all writes.
+    /// Formats the key of a variable history row. The version comes first, so that recent rows are close together in the index.
+    /// With the name first, each change wrote a separate index page, and those pages made up a quarter of all writes.
     /// </summary>
     public static ReadOnlySpan<char> HistoryKey(VarName name, long version, Span<char> buffer) =>
         RowKey.Write(buffer, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");

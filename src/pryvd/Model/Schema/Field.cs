@@ -7,7 +7,9 @@ namespace Pryvd.Model.Schema;
 /// <summary>The sections of a component file in which a key is allowed.</summary>
 internal enum KeyScope
 {
-    /// <summary>The sections that describe a process: a component without parts, and each part.</summary>
+    /// <summary>
+    /// The key is allowed wherever a process is described: in each part, or at the top level of a component without parts.
+    /// </summary>
     Process,
     Component,
     Part,

@@ -18,7 +18,9 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     /// <summary>Keys of which at most one may be present.</summary>
     public IReadOnlyList<string> AtMostOneOf { get; init; } = [];
 
-    /// <summary>If true, the value of the first key may be written instead of the whole mapping.</summary>
+    /// <summary>
+    /// If true, a component file may use a short form: just the value of the first key instead of the whole mapping.
+    /// </summary>
     public bool HasShortForm { get; init; }
 
     /// <summary>

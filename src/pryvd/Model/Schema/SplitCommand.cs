@@ -23,7 +23,8 @@ internal sealed record SplitCommand(IReadOnlyList<string> Arguments, string Rema
             var c = text[at];
             if (quote == '\0' && Operators.Contains(c, StringComparison.Ordinal))
             {
-                // A file descriptor number belongs to the operator, as in 2>&1.
+                // In a redirection such as 2>&1, treat the leading file descriptor number as part of the shell operator, not as
+                // an argument.
                 argument =
                     c == '>' && argument is { Length: > 0 } && argument.ToString().All(char.IsAsciiDigit) ? null : argument;
                 Add(arguments, ref argument);

@@ -75,8 +75,8 @@ internal static class UnicodeTables
         + "\u0fb9\u0f90\u0fb5";
 
     /// <summary>
-    /// Triples of the first and last mark of a range and their combining class, which determines the order of the marks on a
-    /// letter.
+    /// The Unicode combining classes, which determine the order of marks on a letter. Each triple holds the first mark of a
+    /// range, the last mark, and their class.
     /// </summary>
     public const string Classes =
         "\u0300\u0314\u00e6\u0315\u0315\u00e8\u0316\u0319\u00dc\u031a\u031a\u00e8\u031b\u031b\u00d8\u031c\u0320\u00dc\u0321\u0322\u00ca\u0323\u0326\u00dc\u0327\u0328\u00ca"
@@ -114,8 +114,8 @@ internal static class UnicodeTables
         + "\uaac1\uaac1\u00e6\uaaf6\uaaf6\u0009\uabed\uabed\u0009\ufb1e\ufb1e\u001a\ufe20\ufe26\u00e6\ufe27\ufe2d\u00dc\ufe2e\ufe2f\u00e6";
 
     /// <summary>
-    /// Pairs of the first and last character of each range of letters and marks that are invisible or are variant forms of
-    /// others.
+    /// Character ranges that are rejected in names because they are invisible or are variants of other characters. Each pair
+    /// holds the first and last character of a range.
     /// </summary>
     public const string Refused =
         "\u00aa\u00aa\u00b5\u00b5\u00ba\u00ba\u0133\u0133\u0140\u0140\u0149\u0149\u017f\u017f\u01c6\u01c6\u01c9\u01c9\u01cc\u01cc\u01f3\u01f3\u02b0\u02b8\u02e0\u02e4\u0340\u0341"

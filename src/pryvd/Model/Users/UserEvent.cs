@@ -17,7 +17,7 @@ public static class UserEvent
     public static string SubjectOf(string component, string key) => $"{Subject}{component}/{key}";
 
     /// <summary>
-    /// Returns the identifier that jobs use for a copy of a user's data on an instance to which the user is not assigned.
+    /// Returns the identifier that jobs use for a user's data on an instance other than the user's home instance.
     /// </summary>
     public static string CopyOf(InstanceId instance, string key) => $"{Subject}{instance}/{key}";
 

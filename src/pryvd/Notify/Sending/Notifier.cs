@@ -16,8 +16,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Notify.Sending;
 
 /// <summary>
-/// Records incidents and sends notifications from the leader (V7). Polls the alerts that the status command shows and delivers to
-/// each receiver independently, so that a slow receiver does not delay the others.
+/// Records incidents and sends notifications from the leader. Polls the alerts that the status command shows and delivers to each
+/// receiver independently, so that a slow receiver does not delay the others.
 /// </summary>
 internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls leader, RunCommand run)
 {
@@ -62,8 +62,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     }
 
     /// <summary>
-    /// Runs the action and catches failures, so that an error stops neither the cluster nor delivery to other receivers. The work
-    /// is retried in the next iteration.
+    /// Runs the action and catches failures, so that an error stops neither the cluster nor delivery to other receivers. The
+    /// action is retried in the next iteration.
     /// </summary>
     private async Task TryAsync(Func<Task> action)
     {
@@ -114,7 +114,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var items = ReceiverSetting.In(state.Vars).ToList();
         await RemoveDeletedReceiversAsync(state, items);
 
-        // Recording must not raise the cluster's version, because that would prevent a downgrade.
+        // Record incidents only if the cluster version already supports them. Raising the version would prevent a downgrade.
         var mayRecord = state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
         if (items.Count == 0 && !mayRecord)
         {
@@ -139,7 +139,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             );
         }
 
-        // A write waits while the disk is full, and that must not delay the notification about the disk.
+        // Record incidents in the background. The write blocks while the disk is full, and must not delay the notification about
+        // that full disk.
         if (mayRecord && _recording.IsCompleted)
         {
             _recording = TryAsync(RecordIncidentsAsync);
@@ -180,8 +181,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     }
 
     /// <summary>
-    /// Returns the delivery session for a receiver. When the receiver's setting changes, the notification state is preserved. An
-    /// unreadable setting is retried like an unreachable receiver.
+    /// Returns the delivery state for a receiver. When the receiver's setting changes, the record of sent notifications is
+    /// preserved. An unreadable setting is retried like an unreachable receiver.
     /// </summary>
     private async Task<ReceiverSession> GetSessionAsync(ClusterState state, ExtraVar item)
     {
@@ -203,7 +204,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             || (setting is not null && scheduler.Current.IsSettingUnreadable)
         )
         {
-            // An error of the previous setting does not apply to the new one.
+            // Clear the delivery error, because it occurred with the receiver's previous setting.
             scheduler.OnReachable();
         }
 
@@ -294,7 +295,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
     }
 
-    /// <summary>A new critical alert does not wait for the next regular call.</summary>
+    /// <summary>Whether the periodic call to the receiver is due. A new critical alert makes it due immediately.</summary>
     private bool IsRepeatDue(ReceiverSession receiver, Func<Notice, bool> wants, TimeSpan now) =>
         receiver.RepeatedAt is null
         || now - receiver.RepeatedAt >= RepeatInterval
@@ -354,7 +355,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         public TimeSpan? RepeatedAt { get; set; }
 
-        /// <summary>The critical alerts at the time of the last repeated call.</summary>
+        /// <summary>The keys of the critical alerts that were active at the last periodic call to the receiver.</summary>
         public HashSet<string> CriticalKeys { get; set; } = [];
     }
 }

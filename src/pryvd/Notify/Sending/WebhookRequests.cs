@@ -142,8 +142,8 @@ internal static class WebhookRequests
     }
 
     /// <summary>
-    /// Sets a header, or returns false if the header belongs to another collection, such as Content-Type. Removing such a header
-    /// would throw, so the method first tries to add the header as a test.
+    /// Sets a header. Returns false if this collection does not accept the header, as with Content-Type. The method first tries
+    /// to add the header, because removing an unsupported header would throw.
     /// </summary>
     private static bool TrySet(HttpHeaders headers, string name, string value) =>
         headers.TryAddWithoutValidation(name, value) && headers.Remove(name) && headers.TryAddWithoutValidation(name, value);

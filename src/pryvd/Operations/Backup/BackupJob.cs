@@ -7,9 +7,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Backs up instances, users and the cluster state (S5), one item at a time, each on the node that stores it. An item is locked
-/// only while it is being backed up, and items locked by other jobs are postponed. If an item fails, the job continues, then ends
-/// as failed and lists the failed items.
+/// Backs up instances, users and the cluster state, one item at a time, each on the node that stores it. An item is locked only
+/// while it is being backed up, and items locked by other jobs are postponed. If an item fails, the job continues, then ends as
+/// failed and lists the failed items.
 /// </summary>
 public static class BackupJob
 {
@@ -18,13 +18,16 @@ public static class BackupJob
 
     private const string Name = "backup";
 
-    /// <summary>The subject names. Those before index <see cref="DoneCount"/> are done.</summary>
+    /// <summary>The names of the items to back up. Items before index <see cref="DoneCount"/> are finished.</summary>
     private static readonly JobField<IReadOnlyList<string>> SubjectNames = JobField.List("what");
     private static readonly JobField<long> DoneCount = JobField.Integer("at");
     private static readonly JobField<string> Failures = JobField.Text("failed");
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
 
-    /// <summary>One character for each name that is done. Unlike the reasons in <see cref="Failures"/> and <see cref="Inconsistent"/>, it is never cut.</summary>
+    /// <summary>
+    /// One result character for each finished item. Unlike the texts in <see cref="Failures"/> and <see cref="Inconsistent"/>,
+    /// this field is never truncated.
+    /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
     private const char TornResult = 't';
@@ -33,7 +36,7 @@ public static class BackupJob
         "the reason was not recorded, because too many backups had problems; 'pryvd backup create' retries the backup";
     private const int MaxFailuresLength = 2_000;
 
-    /// <summary>If a node is unresponsive for longer, its data is skipped until the next backup.</summary>
+    /// <summary>How long to wait for an unresponsive node. After that, its data is skipped until the next backup.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>

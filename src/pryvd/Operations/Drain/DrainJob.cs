@@ -106,8 +106,8 @@ public static class DrainJob
     }
 
     /// <summary>
-    /// Returns an instance that still depends on its standby on this node, or null. The drain does not wait for a standby that no
-    /// other node could store.
+    /// Returns an instance whose standby must still be moved off this node, or null. A standby is ignored if no other node could
+    /// store it.
     /// </summary>
     private static Assignment? AwaitedStandby(StepInput input, Node node)
     {

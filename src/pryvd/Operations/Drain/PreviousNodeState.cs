@@ -3,7 +3,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Records the state that an operator had set for a node before a job, and restores it afterwards.</summary>
+/// <summary>Saves a node's operator-set state before a job changes it, and restores that state after the job.</summary>
 internal static class PreviousNodeState
 {
     /// <summary>Returns the node's state or, if the node is unresponsive, the state that it will return to.</summary>

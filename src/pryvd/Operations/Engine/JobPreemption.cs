@@ -5,8 +5,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Ends jobs whose instance is on a dead node. Such a job can neither finish nor undo its steps, and must not delay a failover.
-/// If the node returns, it cleans up as after any ended job: it deletes partially copied data and resumes frozen writes.
+/// Ends jobs whose instance is on a dead node, so that they do not delay a failover. Such a job can neither finish nor undo its
+/// steps. If the node comes back, it does the usual cleanup: it deletes partially copied data and resumes frozen writes.
 /// </summary>
 public static class JobPreemption
 {

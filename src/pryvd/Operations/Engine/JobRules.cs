@@ -12,7 +12,7 @@ public static class JobRules
     /// <summary>Set when an operator approves. The step that asked for approval removes it.</summary>
     public static readonly JobField<bool> Approved = JobField.Flag("approved");
 
-    /// <summary>Set when an operator resumes a halted job, so that the failed work is retried.</summary>
+    /// <summary>Set when an operator resumes a halted job, so that the failed step is retried.</summary>
     public static readonly JobField<bool> Retry = JobField.Flag("again");
 
     public static readonly IReadOnlyList<JobKind> Kinds =
@@ -34,7 +34,7 @@ public static class JobRules
         UserRestoreJob.Verification,
     ];
 
-    /// <summary>The error while a job rolls back after a failed step.</summary>
+    /// <summary>The error message of the failed step, stored while the job rolls back.</summary>
     private static readonly JobField<string> Failure = JobField.Text("failure");
 
     private const string InstanceSubject = "instance/";
@@ -85,7 +85,7 @@ public static class JobRules
                 Work = job.Work is { } work ? work with { Stop = work.Stop || stopNow } : null,
             };
 
-    /// <summary>Resumes a job that is waiting for an operator. Failed work is retried.</summary>
+    /// <summary>Resumes a job that is waiting for an operator. A failed step is retried.</summary>
     public static Job Approve(Job job) =>
         job.With(job.State == JobState.Halted ? Retry : Approved, true) with
         {

@@ -10,7 +10,7 @@ public sealed record StepInput
 {
     public required ClusterState State { get; init; }
 
-    /// <summary>How long this leader has seen the job's record unchanged.</summary>
+    /// <summary>Time since the job's record last changed, as observed by this leader.</summary>
     public TimeSpan Waited { get; init; }
 
     /// <summary>The cluster time, which is consistent across leaders.</summary>
@@ -50,7 +50,8 @@ public sealed record StepInput
         (_, _) => Destination.None("the state of the nodes is not known yet");
 
     /// <summary>
-    /// Returns the result that a node reported for its work, or null if there is none yet. Work on a removed node counts as lost.
+    /// Returns the result that a node reported for a job task, or null if there is none yet. A task on a removed node counts as
+    /// lost.
     /// </summary>
     public Func<JobWork, WorkResult?> ResultOf
     {
@@ -72,7 +73,9 @@ public sealed record StepInput
         State.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { Deleting: false } component
         || !component.Spec.Has(assignment.Instance);
 
-    /// <summary>Creates a decision about an instance. It carries the versions of the records that the step saw.</summary>
+    /// <summary>
+    /// Creates a decision about an instance. The decision includes the versions of the records that the step read.
+    /// </summary>
     public JobDecision Decide(Assignment assignment, string action, string reason) =>
         new(assignment.Instance, action, reason)
         {
@@ -81,8 +84,8 @@ public sealed record StepInput
         };
 
     /// <summary>
-    /// Returns the decision that records a replacement of the instance's data and starts a new data lineage. Call after a job has
-    /// replaced the data and before the instance starts.
+    /// Returns the decision that records that the instance's data was replaced, which marks existing copies of the data as
+    /// outdated. Call this after a job has replaced the data and before the instance starts.
     /// </summary>
     public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>
         DataHistories.AreKnown(State) ? [Decide(assignment, JobDecision.Replace, reason)] : [];

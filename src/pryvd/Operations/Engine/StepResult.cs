@@ -7,7 +7,7 @@ namespace Pryvd.Operations;
 /// <param name="Message">Status text for the operator.</param>
 public sealed record StepResult(StepOutcome Outcome, string Message)
 {
-    /// <summary>The job with its updated values and work, or null if they are unchanged.</summary>
+    /// <summary>The job with its updated values and node task, or null if they are unchanged.</summary>
     public Job? Job { get; init; }
 
     /// <summary>Node changes that are applied atomically with the step.</summary>

@@ -11,8 +11,7 @@ internal static class WorkStep
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Assigns the task to its node if necessary, and waits for the result.</summary>
-    /// <param name="task">The work for the node.</param>
-    /// <param name="description">Describes the work in messages, such as "the command".</param>
+    /// <param name="description">Describes the task in messages, such as "the command".</param>
     public static StepResult Do(Job job, StepInput input, JobWork task, string description, TimeSpan timeout)
     {
         var name = input.State.Nodes.Find(task.Node)?.Name ?? task.Node.Value;

@@ -6,13 +6,13 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Moves an instance to another node, together with its data if it has any (S1). The home is copied while the instance runs, and
-/// the remaining changes are copied after it has stopped. A single log entry then reassigns the home (invariant 11). Until that
-/// entry, everything can be rolled back.
+/// Moves an instance and its data, if any, to another node. The data folder is copied while the instance runs, and the remaining
+/// changes are copied after it has stopped. A single log entry then reassigns the instance and its data (invariant 11). Before
+/// that entry, the move can be rolled back completely.
 /// </summary>
 public static class MoveJob
 {
-    /// <summary>The work command that requests the final copy pass, which runs after the instance has stopped.</summary>
+    /// <summary>The task argument that requests the final copy pass, which runs after the instance has stopped.</summary>
     public const string FinalPass = "last";
 
     /// <summary>The bandwidth limit in bytes per second, or absent for no limit.</summary>
@@ -24,7 +24,7 @@ public static class MoveJob
     /// <summary>Compare all data on both nodes once more before the instance stops.</summary>
     public static readonly JobField<bool> Verify = JobField.Flag("verify");
 
-    /// <summary>The instance may move outside the area that its component restricts it to.</summary>
+    /// <summary>If set, the move ignores the component's data residency restriction ('stays_in').</summary>
     public static readonly JobField<bool> MayLeave = JobField.Flag("may_leave");
 
     private const string Name = "move";

@@ -5,8 +5,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Assigns an instance that has lost its data to an active node (S7). The instance does not start automatically, because it must
-/// never start empty without consent (invariant 11). An operator must first supply a backup or a data folder, or confirm an empty
+/// Assigns an instance that has lost its data to an active node. The instance does not start automatically, because it must never
+/// start empty without consent (invariant 11). An operator must first supply a backup or a data folder, or confirm an empty
 /// start.
 /// </summary>
 public static class RehomeJob

@@ -8,16 +8,18 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Restores an instance from a backup (S5). The backup is downloaded and verified while the instance is still running. Then the
+/// Restores an instance from a backup. The backup is downloaded and verified while the instance is still running. Then the
 /// instance is stopped and its data folder is replaced. If the instance does not become healthy, the previous data is restored.
 /// After a successful restore, followers start empty and replicate from the primary again.
 /// </summary>
 public static class RestoreJob
 {
-    /// <summary>Mode of <see cref="JobWork.Put"/>: puts the previous data back.</summary>
+    /// <summary>The mode of <see cref="JobWork.Put"/> that undoes a restore by reinstating the previous data.</summary>
     public const string Back = "back";
 
-    /// <summary>Mode of <see cref="JobWork.Put"/>: sets the data aside and leaves the home empty.</summary>
+    /// <summary>
+    /// The mode of <see cref="JobWork.Put"/> that moves the current data aside and leaves an empty data folder.
+    /// </summary>
     public const string Empty = "empty";
 
     /// <summary>Special backup id that selects the pre-update snapshot stored on the standby node.</summary>
@@ -163,7 +165,9 @@ public static class RestoreJob
             };
         });
 
-    /// <summary>Backups have hexadecimal ids, unlike the other sources of a restore.</summary>
+    /// <summary>
+    /// Whether the text is a backup id. Backup ids are hexadecimal, unlike the ids of other data that can be restored.
+    /// </summary>
     private static bool IsBackupId(string copy) => copy.All(char.IsAsciiHexDigit);
 
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
@@ -244,8 +248,8 @@ public static class RestoreJob
         });
 
     /// <summary>
-    /// After the data was replaced successfully, adds the rollback details to the step result: the time range of discarded
-    /// writes, and the completion of any pending data rollback.
+    /// Adds rollback details to the step result after the data was replaced. They record the time range of the discarded writes
+    /// and mark any pending data rollback as complete.
     /// </summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
     {

@@ -5,9 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Updates machines one at a time (R12). Each node is drained if it will be rebooted, stays in maintenance while the command runs
-/// and the machine restarts, and returns to service when everything on it is healthy. The next node starts when the whole cluster
-/// is healthy. The leader's machine comes last.
+/// Updates machines one at a time, the leader's last. A node is first drained if it will be rebooted. It stays in maintenance
+/// while the command runs and the machine restarts, and returns to service when everything on it is healthy. The next node is
+/// updated once the whole cluster is healthy.
 /// </summary>
 public static class RollJob
 {
@@ -190,8 +190,8 @@ public static class RollJob
         };
 
     /// <summary>
-    /// Runs a step only if the node is still in maintenance. No new work starts if an operator has returned the node to service
-    /// (O4).
+    /// Runs a step only if the node is still in maintenance, so that nothing new starts after an operator has returned the node
+    /// to service.
     /// </summary>
     private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) =>
         WithNode(job, input, node =>

@@ -6,8 +6,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Finds the instances with <c>home: standby</c> that are due for automatic failover (S8). An instance is due when its node has
-/// been unresponsive, or its data has been lost, for too long.
+/// Finds the instances with <c>home: standby</c> that are due for automatic failover. An instance is due when its node has been
+/// unresponsive, or its data has been lost, for too long.
 /// </summary>
 public static class AutomaticFailovers
 {

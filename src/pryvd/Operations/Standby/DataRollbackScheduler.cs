@@ -6,8 +6,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Schedules jobs that restore the pre-update data of instances with <c>rollback: data</c> after a failed update (S8). The
-/// planner does not change an instance until its data is restored, so the previous version never runs on the newer data.
+/// Schedules jobs that restore the pre-update data after a failed update, for instances with <c>rollback: data</c>. The planner
+/// does not change an instance until its data is restored, so the previous version never runs on the newer data.
 /// </summary>
 public static class DataRollbackScheduler
 {
@@ -17,11 +17,12 @@ public static class DataRollbackScheduler
     /// <summary>Delay after a job that could not restore the data, for example because a disk was full.</summary>
     private const long RetryMs = 600_000;
 
-    /// <summary>Until 0.6: whether data must still be restored after a rollback that was decided while a node ran 0.4.</summary>
-    /// <param name="state">The cluster state.</param>
+    /// <summary>
+    /// Until 0.6: whether the instance's data still has to be rolled back. Covers rollbacks that were started while some node ran
+    /// release 0.4.
+    /// </summary>
     /// <param name="component">The component that is rolled back to its previous version.</param>
-    /// <param name="assignment">The instance.</param>
-    /// <param name="copy">The state of the instance's standby.</param>
+    /// <param name="copy">The status of the instance's standby.</param>
     public static bool IsDue(ClusterState state, Component component, Assignment assignment, StandbyCopy? copy) =>
         assignment.Rollback == RollbackData.None
         && component.Update.Failed is > 0 and var failed
@@ -76,8 +77,8 @@ public static class DataRollbackScheduler
             : null;
 
     /// <summary>
-    /// Until 0.6: whether a reported snapshot was taken during the update from the rollback target to the version that wrote the
-    /// current data. A node may also report a snapshot from an earlier update.
+    /// Until 0.6: whether the reported snapshot belongs to the update that is being rolled back, that is, from the rollback's
+    /// target version to the version that wrote the current data. A node may also report a snapshot from an earlier update.
     /// </summary>
     private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, PreUpdateSnapshot preUpdate) =>
         preUpdate.Version == DataRollbacks.DataVersionOf(assignment)

@@ -7,9 +7,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Fails an instance over to its standby after its machine or data is lost (S8). Writes made after the standby's snapshot are
-/// lost, so no failover happens while the home node answers. A single log entry reassigns the home (invariant 11). Until that
-/// entry, the instance resumes on the previous home if it comes back.
+/// Fails an instance over to its standby after its machine or data is lost. Writes made since the last standby sync are lost, so
+/// no failover happens while the instance's node responds. A single log entry reassigns the instance and its data (invariant 11).
+/// If the original node comes back before that entry, the instance resumes there.
 /// </summary>
 public static class FailoverJob
 {
@@ -17,7 +17,7 @@ public static class FailoverJob
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
     /// <summary>
-    /// Key of the job value that stores the instance's data lineage at the start of the job. The lineage changes when the data is
+    /// The value of the instance's data lineage when the job started. The lineage is a number that changes whenever the data is
     /// replaced.
     /// </summary>
     private static readonly JobField<long> Lineage = JobField.Integer("lineage");
@@ -41,7 +41,8 @@ public static class FailoverJob
     private static readonly JobField<bool> MachineOff = JobField.Flag("machine_off");
 
     /// <summary>
-    /// Whether the node reported the data as lost. It stops reporting that once the job has stopped the instance.
+    /// Whether the node reported the instance's data as lost. Stored in the job, because the node no longer reports the loss once
+    /// the instance is stopped.
     /// </summary>
     private static readonly JobField<bool> Lost = JobField.Flag("lost");
 
@@ -309,7 +310,10 @@ public static class FailoverJob
             : StepResult.Wait(job.Message);
     }
 
-    /// <summary>Returns null unless the job is a failover that has happened and may have lost writes.</summary>
+    /// <summary>
+    /// Returns details about the writes that a failover may have lost. Returns null if the job is not a failover, has not failed
+    /// over yet, or lost no writes.
+    /// </summary>
     public static (InstanceId Instance, string To, long AtMs, string Writes)? LossOf(Job job)
     {
         var (snapshotMs, shutdownMs) = (job.Get(SnapshotMs), job.Get(ShutdownMs) ?? 0);

@@ -6,13 +6,14 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Runs the 'thaw' hook after a failover for users whose writes may have been frozen by a job when the standby was taken.
+/// Runs the 'thaw' hook for individual users after a failover. This is needed if a job had frozen a user's writes at the time of
+/// the last standby sync.
 /// </summary>
 public static class FrozenUsers
 {
     private static readonly JobField<string> User = JobField.Text("thaw_user");
 
-    /// <summary>Key of the job value that stores the id of the last job whose frozen user has been thawed.</summary>
+    /// <summary>Tracks thawing progress after a failover: the id of the last job whose frozen user has been thawed.</summary>
     private static readonly JobField<long> DoneUpTo = JobField.Integer("thawed_job");
 
     /// <summary>Returns the user for whom a failover job is running the 'thaw' hook, or null if there is none.</summary>

@@ -14,14 +14,18 @@ public static class StandbySchedule
     /// </summary>
     public const int MaxParallelRounds = 2;
 
-    /// <summary>Failures in a row that are retried at the normal interval.</summary>
+    /// <summary>
+    /// Number of consecutive failed standby syncs that are retried at the normal interval, before backoff begins.
+    /// </summary>
     private const int FailuresWithoutBackoff = 2;
 
     private const int MaxBackoffFactor = 8;
 
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
-    /// <summary>The longest time for which the guard pauses an instance.</summary>
+    /// <summary>
+    /// The pause limit for a stopped instance during a standby sync. This is the longest pause that the guard allows.
+    /// </summary>
     public static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -36,8 +40,8 @@ public static class StandbySchedule
         state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
 
     /// <summary>
-    /// Returns the component version that needs a pre-update snapshot from the next complete standby refresh, or null if none
-    /// does. Pass the cluster state from before the refresh.
+    /// If the next complete standby sync must be kept as a pre-update snapshot, returns the component version that needs it.
+    /// Otherwise returns null. Pass the cluster state from before the sync.
     /// </summary>
     public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? preUpdate)
     {
@@ -74,8 +78,8 @@ public static class StandbySchedule
     }
 
     /// <summary>
-    /// Whether automatic failover is blocked until the next standby refresh, because the standby belongs to an earlier data
-    /// lineage or term.
+    /// Whether automatic failover is blocked until the next standby sync. This happens if the instance's data was replaced, or
+    /// the standby node was reassigned, since the last sync.
     /// </summary>
     public static bool IsAwaitedByFailover(ClusterState state, Assignment assignment, StandbyCopy? standby) =>
         standby is { IsComplete: true }

@@ -53,7 +53,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
                 await hooks.PrepareAsync(assignment, HookNames.Backup, environment, cancel)
             );
 
-            // The backup process deletes the dump folder, so that a large deletion does not block other work in the daemon.
+            // Let the backup process delete the dump folder, so that a large deletion does not block the daemon's other tasks.
             var deletion = new ReadyHook(
                 HookNames.Backup,
                 ["/bin/rm", "-rf", "--one-file-system", "--", folder],

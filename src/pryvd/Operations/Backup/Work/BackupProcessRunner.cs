@@ -42,7 +42,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
             Tags = StoredBackup.TagsOf(BackupLocations.NameOf(State.Cluster!), context.Self.Name, generation),
         };
 
-    /// <summary>Defines a kind of work that runs a backup process.</summary>
+    /// <summary>Defines a type of job step that runs a backup process.</summary>
     public WorkKind KindOf(string action, Func<WorkRequest, CancellationToken, Task<string>> work) =>
         new(action, work) { After = processes.ForgetAsync };
 

@@ -9,11 +9,10 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs this node's backup tasks (S5). Restic runs in a child process of the guard, so a backup continues when the daemon
-/// restarts. The child process also freezes the component's writes during the backup. If the child process is killed, this class
-/// resumes the writes.
+/// Runs this node's backup tasks. Restic runs in a child process of the guard, so a backup continues when the daemon restarts.
+/// The child process also freezes the component's writes during the backup. If the child process is killed, this class resumes
+/// the writes.
 /// </summary>
-/// <param name="context">The context of the node's agent.</param>
 /// <param name="runner">Runs the processes that access the repository.</param>
 internal sealed class BackupWork(AgentContext context, BackupProcessRunner runner)
 {
@@ -170,7 +169,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         );
     }
 
-    /// <summary>Ensures that the copy of the state does not take disk space that the node needs.</summary>
+    /// <summary>Checks that a temporary copy of the cluster state would leave enough free disk space for the node.</summary>
     private void RequireFreeSpace()
     {
         var needed = new DirectoryInfo(context.Self.Paths.Data).EnumerateFiles("state-*").Sum(file => file.Length);

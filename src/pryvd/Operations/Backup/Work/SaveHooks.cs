@@ -32,7 +32,9 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// </summary>
     public string? Note { get; init; }
 
-    /// <summary>Maximum time for which writes may be paused while a copy of the files is finished.</summary>
+    /// <summary>
+    /// Maximum time for which the instance's writes may be paused while the last changes to its files are copied.
+    /// </summary>
     public TimeSpan Moment { get; init; } = TimeSpan.FromMilliseconds(SettingRule.PauseLimitMs.Default);
 
     /// <summary>Writes resume after this time, even if the backup repository hangs. Null if writes are not frozen.</summary>
@@ -190,7 +192,7 @@ internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackup
 }
 
 /// <summary>A prepared hook in serializable form.</summary>
-/// <param name="Run">The number that identifies the container start in which the hook runs, or null if the hook runs on the
+/// <param name="Run">Identifies the running container in which the hook is executed, or null if the hook runs on the
 /// host.</param>
 internal sealed record ReadyHook(
     string Name,

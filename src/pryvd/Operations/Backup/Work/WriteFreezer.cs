@@ -66,8 +66,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     }
 
     /// <summary>
-    /// Resumes an instance's writes after a restore, or when the backup process that froze the writes did not resume them. A
-    /// stopped instance is handled once it runs again.
+    /// Resumes an instance's frozen writes. This is needed after a restore, or if a backup process left the writes frozen. For a
+    /// stopped instance, this is postponed until it runs again.
     /// </summary>
     /// <returns>A warning for the operator, or null.</returns>
     public async Task<string?> ThawIfFrozenAsync(Assignment assignment, CancellationToken cancel)

@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Runs a hook of the instance on which a job works.</summary>
+/// <summary>Runs a hook of the job's target instance.</summary>
 internal sealed class InstanceHook(AgentContext context)
 {
     public WorkKind Kind => new(JobWork.Hook, RunAsync);

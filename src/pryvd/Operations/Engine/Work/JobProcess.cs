@@ -23,7 +23,10 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     /// <summary>How long to keep retrying when the guard does not respond or cannot start the process.</summary>
     private static readonly TimeSpan GuardTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Starts the process for this work, unless a daemon has already started it, and waits for it to exit.</summary>
+    /// <summary>
+    /// Starts the process for a job task and waits for it to exit. A process that was started before a daemon restart is not
+    /// started again.
+    /// </summary>
     /// <param name="prepare">Builds the final start request from a default one.</param>
     /// <param name="cancel">Stops the process.</param>
     /// <exception cref="WorkException">The outcome is unknown, or the process could not be started.</exception>

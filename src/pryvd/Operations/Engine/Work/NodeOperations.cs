@@ -5,12 +5,12 @@ using Pryvd.Store;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Runs this node's background work for operations.</summary>
+/// <summary>Runs this node's background tasks for jobs, such as moves and backups.</summary>
 internal static class NodeOperations
 {
     /// <summary>Runs until cancelled.</summary>
     /// <param name="local">This node's local, unreplicated store.</param>
-    /// <param name="cancel">Cancelled when the session ends.</param>
+    /// <param name="cancel">Cancelled when the node's ClusterSession ends.</param>
     public static Task RunAsync(AgentContext context, LocalStore local, CancellationToken cancel)
     {
         var processes = new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name);

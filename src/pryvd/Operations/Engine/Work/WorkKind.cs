@@ -3,21 +3,21 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// A kind of work that jobs can assign to a node. Each operation defines its own kinds (<see cref="NodeOperations"/>).
+/// A type of task that jobs can assign to a node. Each operation defines its own task types (<see cref="NodeOperations"/>).
 /// </summary>
 /// <param name="Action">The matching value of <see cref="JobWork.Action"/>.</param>
-/// <param name="Do">Performs the work and returns the result for the job. It is called again if the daemon restarts in between.
-/// Any exception is reported to the job as a failure.</param>
+/// <param name="Do">Performs the task and returns the result for the job. Called again if the daemon restarts before the task
+/// finishes. Any exception is reported to the job as a failure.</param>
 internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationToken, Task<string>> Do)
 {
     /// <summary>Cleanup that runs once the result has been recorded on disk.</summary>
     public Func<CancellationToken, Task> After { get; init; } = _ => Task.CompletedTask;
 }
 
-/// <summary>Work that a job has assigned to this node.</summary>
+/// <summary>A task that a job has assigned to this node.</summary>
 /// <param name="Job">The job as stored in this node's cluster state.</param>
-/// <param name="IsResumed">Whether the work was started before the daemon last restarted.</param>
-/// <param name="IsAfterBoot">Whether the machine has rebooted since the work was started.</param>
-/// <param name="Shutdown">Cancelled when the daemon stops. Work that must finish even for a cancelled job uses only this
+/// <param name="IsResumed">Whether the task was started before the daemon last restarted.</param>
+/// <param name="IsAfterBoot">Whether the machine has rebooted since the task was started.</param>
+/// <param name="Shutdown">Cancelled when the daemon stops. A task that must finish even if its job is cancelled uses only this
 /// token.</param>
 internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool IsAfterBoot, CancellationToken Shutdown);

@@ -11,16 +11,16 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>
-/// Polls the local cluster state for work that jobs assign to this node (R9), and runs each work item to completion.
-/// </summary>
+/// <summary>Polls the local cluster state for tasks that jobs assign to this node, and runs each task to completion.</summary>
 internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kinds, BackupWork backups)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan BusyPollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A longer gap between cleanups means that the cluster time jumped or this node was not running.</summary>
+    /// <summary>
+    /// If the time between two cleanups exceeds this, the cluster time has jumped or this node was not running.
+    /// </summary>
     private static readonly TimeSpan MaxCleanupGap = TimeSpan.FromHours(1);
 
     /// <summary>How often the last-used timestamp is written to the data disk.</summary>
@@ -41,12 +41,12 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
-    /// Runs the loop until cancelled; work that has already started continues. The loop must not await slow operations, because
-    /// an instance may be paused while it waits for the next work item.
+    /// Runs the loop until cancelled. Job tasks that have already started continue. The loop must not await slow operations,
+    /// because an instance may be paused until its job's next task starts.
     /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
-        // The runner survives a failure of this loop, so that running work is not started twice.
+        // Reuse the runner when this loop restarts after a failure, so that running job tasks are not started twice.
         var runner = _runner ??= new WorkRunner(kinds, context.Work, Reboot.BootIdentity, FindAsync, Log);
         for (var cleanedAt = 0L; ; )
         {
@@ -96,8 +96,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     }
 
     /// <summary>
-    /// Returns the job if it still requests the work. New work first waits for the leader to confirm the read index, because a
-    /// lagging node may see outdated work (O4).
+    /// Returns the job if it still requests the task. For a new task, first catches up with the leader's committed state, because
+    /// a lagging node may see a task that is no longer wanted.
     /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
         (context.Work.Find(work.Id) is not null || await context.Session.ReadIndexAsync() is not null)
@@ -106,7 +106,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             ? found
             : null;
 
-    /// <summary>Failed work is retried at the next poll. Each distinct error is logged once.</summary>
+    /// <summary>Runs an action and logs each distinct error once. A failed action is retried at the next poll.</summary>
     private async Task TryAsync(string failureText, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         try

@@ -10,12 +10,12 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs the work that jobs assign to this node. Work items run concurrently, and repeated requests do not start an item twice.
+/// Runs the tasks that jobs assign to this node. Tasks run concurrently, and a repeated request does not start a task twice.
 /// Failures are reported to the job.
 /// </summary>
-/// <param name="memory">Records started work and its results.</param>
+/// <param name="memory">Records started tasks and their results.</param>
 /// <param name="bootId">An id that changes with every boot of the machine.</param>
-/// <param name="find">Returns the job from an up-to-date state, or null if the job no longer requests the work.</param>
+/// <param name="find">Returns the job from an up-to-date state, or null if the job no longer requests the task.</param>
 internal sealed class WorkRunner(
     IReadOnlyList<WorkKind> kinds,
     WorkJournal memory,
@@ -28,9 +28,9 @@ internal sealed class WorkRunner(
 
     private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
 
-    /// <summary>Starts new work and cancels work that is no longer wanted. Does not block.</summary>
-    /// <param name="wanted">All work that is currently assigned to this node.</param>
-    /// <param name="shutdown">Cancelled when the daemon stops. Running work then stays recorded as running.</param>
+    /// <summary>Starts new job tasks and cancels those that are no longer assigned. Does not block.</summary>
+    /// <param name="wanted">All tasks that are currently assigned to this node.</param>
+    /// <param name="shutdown">Cancelled when the daemon stops. Running tasks then stay recorded as running.</param>
     public void Reconcile(IReadOnlyList<(long Job, JobWork Work)> wanted, CancellationToken shutdown)
     {
         memory.Wanted = wanted.Select(item => item.Work.Id).ToHashSet(StringComparer.Ordinal);
@@ -50,7 +50,8 @@ internal sealed class WorkRunner(
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
-                // Check the running set before the journal: a work item is recorded as finished before it leaves the running set.
+                // Check the set of running tasks before the journal. A finished task is written to the journal before it is
+                // removed from that set.
                 var lifetime = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
                 _ = Task.Run(() => RunAsync(job, work, lifetime, shutdown), CancellationToken.None);
             }
@@ -81,7 +82,7 @@ internal sealed class WorkRunner(
         }
         catch (OperationCanceledException) when (shutdown.IsCancellationRequested)
         {
-            // The work is resumed after the daemon restarts.
+            // The job task is resumed after the daemon restarts.
         }
         catch (Exception failure)
         {
@@ -128,8 +129,8 @@ internal sealed class WorkRunner(
     private WorkKind? KindOf(JobWork work) => kinds.FirstOrDefault(kind => kind.Action == work.Action);
 
     /// <summary>
-    /// Records the state of the work on disk, with the boot id from when the work first started. A failed write is retried until
-    /// it succeeds, for example after disk space is freed.
+    /// Records a job task's state on disk, with the boot id from when the task first started. A failed write is retried until it
+    /// succeeds, for example after disk space is freed.
     /// </summary>
     private async Task PersistAsync(JobWork work, WorkState state, string detail, CancellationToken shutdown)
     {
@@ -167,9 +168,9 @@ internal sealed class WorkRunner(
     }
 }
 
-/// <summary>Work for a job cannot be done on this node in its current state. The message gives the reason.</summary>
+/// <summary>Thrown when this node cannot perform a job's task in its current state. The message gives the reason.</summary>
 internal class WorkException(string message) : Exception(message)
 {
-    /// <summary>True if it is unknown whether the work was carried out.</summary>
+    /// <summary>True if it is unknown whether the job task was carried out.</summary>
     public bool IsLost { get; init; }
 }

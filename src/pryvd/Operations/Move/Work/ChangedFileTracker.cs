@@ -6,18 +6,18 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Detects files that changed on the source node after they were copied, and marks them so that rsync reads them again. Changes
-/// are found by comparing the source's file lists before each pass. Rsync alone is not enough: it skips a replaced file with the
-/// same size and time ('tar x', 'cp -p'), and it writes through hard links that may now be separate files at the source.
+/// Detects files that changed on the source node after they were copied, and marks them so that rsync reads them again. It
+/// compares the source node's file lists before each pass. Rsync alone misses two cases. It skips a replaced file with the same
+/// size and time ('tar x', 'cp -p'). It also writes through hard links that are now separate files on the source node.
 /// </summary>
 /// <param name="folder">The destination folder.</param>
 /// <param name="lists">Folder for the file lists. The lists survive a daemon restart but not a reboot, because a power failure
 /// can lose copied data.</param>
 internal sealed class ChangedFileTracker(IDriver? driver, string folder, string lists, SourceReader source)
 {
-    // Marks changed files with a modification time that no source file has. Extra hard links are deleted for rsync to recreate;
-    // the last link is retained so that the file is not sent again. Only paths returned by 'find' are touched, so symlinks cannot
-    // lead outside the folder.
+    // A script that marks changed files by setting a modification time that no original file has. If a file has several hard
+    // links, all but one are deleted: rsync recreates them without sending the file again. Only paths returned by 'find' are
+    // touched, so symlinks cannot lead outside the folder.
     private const string Script = """
         cd "$1"
         lists=$2
@@ -51,7 +51,9 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
 
     private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
 
-    /// <summary>The manifest of the destination folder. A copy through snapshots uses it instead of the lists.</summary>
+    /// <summary>
+    /// Path of the destination folder's manifest. Snapshot-based transfers use the manifest instead of the file lists.
+    /// </summary>
     public string Manifest => $"{lists}/manifest";
 
     /// <summary>Creates the folder for the lists.</summary>
@@ -83,8 +85,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         await requireFreeSpace();
         if (standby.Complete is { } complete)
         {
-            // The standby has only one directory tree, because no data changed after its first refresh. Copy the tree instead of
-            // moving it.
+            // Copy the standby's directory tree instead of moving it, because it is the standby's only tree. That is the case if
+            // no data changed after the first standby sync.
             await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
             File.Copy(
                 File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path,
@@ -145,7 +147,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     }
 
     /// <summary>Verifies the copied files that are unchanged on the source node since the last listing.</summary>
-    /// <returns>Null if the source's version of pryvd cannot compute digests.</returns>
+    /// <returns>Null if the source node's pryvd version cannot compute digests.</returns>
     public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
         await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel)
             ? await Check.CompareAsync(cancel)

@@ -8,19 +8,19 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Compares the contents of copied files with their originals, because rsync's exit code does not prove that they are equal.
-/// Files that were found equal are remembered by their inode and ctime at the source, so each version of a file is read once.
+/// Verified files are remembered by their inode and ctime on the source node, so each version of a file is read once.
 /// </summary>
-/// <param name="driver">Runs programs; null for children of this process.</param>
-/// <param name="folder">The copy.</param>
-/// <param name="checkedList">The file that lists the files found equal. Temporary files are created beside it.</param>
-/// <param name="source">The node with the originals.</param>
+/// <param name="driver">Runs programs. If null, they run as children of this process.</param>
+/// <param name="folder">The folder with the copied files.</param>
+/// <param name="checkedList">The file that lists the verified files. Temporary files are created next to it.</param>
+/// <param name="source">The node that stores the originals.</param>
 internal sealed class ContentCheck(IDriver? driver, string folder, string checkedList, SourceReader source)
 {
     /// <summary>The name of the stream that serves <see cref="FileDigests"/>.</summary>
     public const string Stream = "home-digests";
 
-    // Selects the files that are not verified yet. $1 is the source's file list, $2 the list of verified files, and $3 the first
-    // record of the request.
+    // A script that selects the files that are not verified yet. $1 is the source node's file list, $2 the list of verified
+    // files, and $3 the first record of the digest request.
     private const string SelectUnchecked = """
         touch "$2"
         sort -z -C "$1" || sort -z -o "$1" "$1"
@@ -45,13 +45,12 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
 
     private string Answers => $"{checkedList}.answers";
 
-    /// <summary>Gets the digests of all listed files that have not been found equal yet.</summary>
-    /// <param name="list">The list of the source's files, made before they were copied.</param>
-    /// <param name="isLive">Whether the files may have changed since then.</param>
-    /// <param name="retryTimeout">How long a lost connection is retried.</param>
-    /// <param name="cancel">Stops the request.</param>
-    /// <returns>False if the source runs a version of pryvd that cannot compute digests.</returns>
-    /// <exception cref="WorkException">The source cannot be reached, or cannot read a file.</exception>
+    /// <summary>Fetches the digests of all listed files that are not verified yet.</summary>
+    /// <param name="list">The source node's file list, created before the files were copied.</param>
+    /// <param name="isLive">Whether the files may have changed since they were listed.</param>
+    /// <param name="retryTimeout">How long to retry after a lost connection.</param>
+    /// <returns>False if the source node's pryvd version cannot compute digests.</returns>
+    /// <exception cref="WorkException">The source node is unreachable or cannot read a file.</exception>
     public async Task<bool> FetchAsync(string list, bool isLive, TimeSpan retryTimeout, CancellationToken cancel)
     {
         var mode = isLive ? FileDigests.Live : FileDigests.Stopped;
@@ -78,7 +77,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     }
 
     /// <summary>
-    /// Compares the copy with the fetched digests. Files that differ are marked, so the next copy repairs them.
+    /// Compares the copied files with the fetched digests. Files that differ are marked, so that the next rsync pass transfers
+    /// them again.
     /// </summary>
     public Task<CheckResult> CompareAsync(CancellationToken cancel) => Task.Run(() => Compare(cancel), cancel);
 
@@ -170,17 +170,18 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     }
 }
 
-/// <summary>How a copy differs from its source.</summary>
-/// <param name="Different">Number of files with other contents.</param>
-/// <param name="Missing">Number of files that the copy lacks.</param>
+/// <summary>The result of comparing copied files with their originals.</summary>
+/// <param name="Different">Number of files whose contents differ.</param>
+/// <param name="Missing">Number of files that are missing at the destination.</param>
 internal sealed record CheckResult(long Different, long Missing)
 {
-    /// <exception cref="WorkException">The copy differs.</exception>
+    /// <summary>Checks that all copied files match their originals.</summary>
+    /// <exception cref="WorkException">Some files differ or are missing.</exception>
     public void RequireEqual(string source)
     {
         if (Different + Missing > 0)
         {
-            // No path is named: paths may contain names of users, and this message is stored on all nodes.
+            // The message omits file paths, because they may contain user names and the message is stored on all nodes.
             throw new WorkException(
                 $"the copy differs from the data on {source}, although copying reported success "
                     + $"(files with different contents: {Different}, missing files: {Missing}). Check the disk and the rsync installation on this node"

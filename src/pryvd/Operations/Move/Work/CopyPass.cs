@@ -8,7 +8,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Runs rsync until a copy is complete, retrying after network failures.</summary>
+/// <summary>Runs rsync until all files have been transferred, retrying after network failures.</summary>
 internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress progress, IHomeSource source)
 {
     private const int BufferBytes = 256 << 10;
@@ -68,9 +68,9 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         failures.Count == SourceResult.MaxFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
     /// <summary>
-    /// Makes one copy attempt. Old rsync versions corrupt existing files in sparse mode
-    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with those versions the attempt ends with a non-sparse pass. While the
-    /// instance is running, a sparse pass first creates the holes.
+    /// Makes one attempt to transfer the files. Old rsync versions corrupt existing files in sparse mode
+    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with those versions the last pass is non-sparse. If the instance is
+    /// running, a sparse pass runs before it to create the holes.
     /// </summary>
     private async Task<RsyncResult> AttemptAsync(bool isLive, CancellationToken cancel)
     {
@@ -114,8 +114,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// Forwards data from the source node to the local rsync. The source sends keep-alives, so silence for the idle timeout means
-    /// that the remote rsync is hung.
+    /// Forwards data from the source node to the local rsync. The remote rsync sends keep-alives, so it is considered hung if
+    /// nothing arrives within the idle timeout.
     /// </summary>
     private async Task ForwardAsync(Stream received, Stream down, CancellationTokenSource lifetime)
     {

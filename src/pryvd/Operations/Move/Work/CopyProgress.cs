@@ -7,7 +7,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Reports the progress of a copy as lines in the job's output on this node, a few seconds apart. Progress is not replicated.
+/// Writes the progress of a data transfer to the job's output on this node, one line every few seconds. Progress is not
+/// replicated.
 /// </summary>
 /// <param name="folder">The job's log folder.</param>
 internal sealed partial class CopyProgress(string folder, TimeProvider clock) : IDisposable

@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Synchronizes a folder with a home on another node: repeatedly while the instance runs, and once more after it has stopped.
+/// Synchronizes a local folder with an instance's data folder on another node: repeatedly while the instance runs, and once more
+/// after it has stopped.
 /// </summary>
 internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
 {

@@ -4,7 +4,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Checks whether a home from another node fits on a disk of this node.</summary>
+/// <summary>Checks whether this node has enough disk space for an instance's data from another node.</summary>
 internal static class CopySpaceCheck
 {
     /// <summary>Disk space reserved for the log and the state of this node.</summary>
@@ -14,10 +14,11 @@ internal static class CopySpaceCheck
     public static bool HasSpaceForCopy(string folder) =>
         DirectoryTree.Size(folder) <= new DriveInfo(folder).AvailableFreeSpace - ReservedBytes;
 
-    /// <param name="source">The node that has the home.</param>
+    /// <summary>Checks that the instance's data fits on the destination disk.</summary>
+    /// <param name="source">The node that stores the data.</param>
     /// <param name="folder">Any folder on the destination disk.</param>
-    /// <param name="copies">The number of copies that must fit.</param>
-    /// <returns>The size of the copies.</returns>
+    /// <param name="copies">How many copies of the data must fit.</param>
+    /// <returns>The total size of these copies.</returns>
     /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
     public static async Task<long> RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
     {

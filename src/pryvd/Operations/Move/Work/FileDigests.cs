@@ -67,8 +67,8 @@ internal static class FileDigests
                 WriteRecord(writer, $"{digest} {records.Current}");
             }
 
-            // In live mode, skip files on other file systems. Only the folder's file system is flushed before copying, so
-            // elsewhere ctime may miss a memory-mapped write.
+            // Whether the open file is unchanged since it was listed. While the instance runs, files on other file systems are
+            // skipped. Those file systems are not flushed before copying, so ctime may not reflect a memory-mapped write.
             bool IsAsListed(SafeFileHandle open)
             {
                 var entry = DiskFolder.StatHandle(open);

@@ -13,7 +13,7 @@ internal sealed record HomeCopy(string Executable, string Folder)
     /// <summary>Name of the stream that lists the change time of each file.</summary>
     public const string Files = "home-files";
 
-    /// <summary>Name of the stream that reports the size of the home.</summary>
+    /// <summary>Name of the stream that reports the size of the instance's data folder.</summary>
     public const string Size = "home-size";
 
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
@@ -22,8 +22,8 @@ internal sealed record HomeCopy(string Executable, string Folder)
     public long Limit { get; init; }
 
     /// <summary>
-    /// Idle time after which the source's rsync is considered hung. A working rsync sends keep-alives at half this interval, even
-    /// while scanning. Rsync can hang, for example, when a file is replaced by a named pipe.
+    /// Idle time after which rsync on the source node is considered hung. A working rsync sends keep-alives at half this
+    /// interval, even while scanning. Rsync can hang, for example, when a file is replaced by a named pipe.
     /// </summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 

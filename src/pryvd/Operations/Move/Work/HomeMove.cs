@@ -11,8 +11,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies a home to this node for a move job: while the instance runs, and once more after it has stopped. The work can be
-/// restarted at any time and resumes from the existing files.
+/// Copies an instance's data folder to this node for a move job: first while the instance runs, and once more after it has
+/// stopped. An interrupted transfer resumes from the files already copied.
 /// </summary>
 internal sealed class HomeMove(AgentContext context)
 {

@@ -5,7 +5,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The remote node from which a home is copied.</summary>
+/// <summary>The remote node from which an instance's data folder is copied.</summary>
 /// <param name="open">Creates the opening message for a stream name.</param>
 internal sealed class HomeSource(ClusterSession session, Node node, Func<string, StreamOpening> open) : IHomeSource
 {

@@ -44,8 +44,8 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         exit $code
         """;
 
-    // Lists all entries except the home marker file, which every scan touches to read the file system clock. In paused mode the
-    // script runs until the caller closes the stream, which ends the pause.
+    // A script that lists all files and folders except the data folder's marker file, which every scan touches to read the file
+    // system clock. If the instance is paused, the script keeps running until the caller closes the stream, which ends the pause.
     private const string ListEntries = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac

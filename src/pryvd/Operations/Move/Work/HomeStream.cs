@@ -12,12 +12,12 @@ internal static class HomeStream
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
-    /// <summary>Sends the changes of the home since the previous pass.</summary>
+    /// <summary>The stream that sends the changes to the instance's data folder since the previous copy pass.</summary>
     public static readonly StreamKind Snapshot = new(SnapshotRounds.Stream, (request, cancel) =>
         WhenStoppedAsync(request, home => SendSnapshot(request, home.Folder), cancel)
     );
 
-    /// <summary>The stream that transfers the file contents with rsync, to a node that runs 0.4.</summary>
+    /// <summary>The stream that transfers file contents with rsync. Used when the target node runs release 0.4.</summary>
     public static readonly StreamKind Kind = new(HomeCopy.Module, (request, cancel) =>
         WhenStoppedAsync(
             request,

@@ -21,7 +21,7 @@ internal interface IHomeSource
 /// <param name="Exit">The exit status, or null if the process was cancelled or the connection failed.</param>
 internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)
 {
-    /// <summary>Number of failed attempts after which the work fails.</summary>
+    /// <summary>Number of failed attempts after which the transfer fails.</summary>
     public const int MaxFailures = 4;
 
     /// <summary>

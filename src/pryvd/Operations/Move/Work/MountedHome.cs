@@ -2,7 +2,10 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Finds the mounts that would make a job fail, so that the job is refused before the instance stops.</summary>
+/// <summary>
+/// Detects mount points in an instance's data folder that would make a job fail, so that the job can be rejected before the
+/// instance is stopped.
+/// </summary>
 internal static class MountedHome
 {
     /// <summary>

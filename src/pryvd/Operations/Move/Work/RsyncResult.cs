@@ -3,7 +3,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The result of one rsync run, on this node and on the source node.</summary>
+/// <summary>The result of one rsync invocation, covering both the local process and the one on the source node.</summary>
 /// <param name="Source">Name of the source node.</param>
 internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, string Source)
 {

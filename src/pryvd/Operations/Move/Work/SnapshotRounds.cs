@@ -4,13 +4,14 @@ using Pryvd.Agent.Drivers;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Synchronizes a folder with a home on another node through snapshots: repeatedly while the instance runs, and once more after
-/// it has stopped. The methods return false if the source node runs 0.4, which needs <see cref="CopyRounds"/>.
+/// Uses snapshots to synchronize a local folder with an instance's data folder on another node: repeatedly while the instance
+/// runs, and once more after it has stopped. The methods return false if the source node runs release 0.4; use
+/// <see cref="CopyRounds"/> in that case.
 /// </summary>
-/// <param name="manifest">The file for the manifest of the folder.</param>
+/// <param name="manifest">Path of the local folder's manifest.</param>
 internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string folder, string manifest, CopyProgress progress)
 {
-    /// <summary>Name of the stream that sends the changes of a home that is being moved.</summary>
+    /// <summary>Name of the stream that sends the changes to an instance's data folder during a move.</summary>
     public const string Stream = "home-snapshot";
 
     private const int MaxLivePasses = 4;
@@ -18,13 +19,13 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>The timeout is short because the instance is stopped during the final pass.</summary>
+    /// <summary>Retry timeout for the final copy pass. It is short because the instance is stopped during that pass.</summary>
     private static readonly TimeSpan FinalRetryTimeout = TimeSpan.FromSeconds(15);
 
     public SnapshotProcess Process { get; init; } = SnapshotProcess.Own;
 
-    /// <summary>Copies the data while the instance is running, until a pass is short.</summary>
-    /// <param name="expectedBytes">How much the first pass has to copy, or 0 if that is unknown.</param>
+    /// <summary>Copies the data in repeated passes while the instance is running, until a pass finishes quickly.</summary>
+    /// <param name="expectedBytes">How much the first pass has to copy, or 0 if unknown.</param>
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task<bool> TryCopyLiveAsync(long expectedBytes, CancellationToken cancel)
     {
@@ -43,7 +44,7 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
         }
     }
 
-    /// <summary>Makes the final pass. The source starts it when the instance has stopped.</summary>
+    /// <summary>Runs the final copy pass. The source node begins sending once the instance has stopped.</summary>
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public Task<bool> TryCopyFinalAsync(CancellationToken cancel) => TryPassAsync(expectedBytes: 0, FinalRetryTimeout, cancel);
 

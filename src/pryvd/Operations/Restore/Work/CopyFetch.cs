@@ -24,8 +24,8 @@ internal sealed class CopyFetch(AgentContext parts)
     /// <summary>The stream kinds through which the source node serves a retained data folder.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = StreamsOf(StreamPrefix, Offer);
 
-    /// <summary>The streams that <see cref="TransferAsync"/> needs on the other node.</summary>
-    /// <param name="offer">Checks the request and returns the folder to serve.</param>
+    /// <summary>Creates the stream types that the source node must serve for <see cref="TransferAsync"/>.</summary>
+    /// <param name="offer">Validates the request and returns the folder to serve.</param>
     public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
         [
             new(prefix + HomeCopy.Module, (request, cancel) =>
@@ -56,7 +56,7 @@ internal sealed class CopyFetch(AgentContext parts)
             : throw new WorkException($"the node with copy {source.Id} was removed from the cluster");
     }
 
-    /// <summary>Copies a folder of this node to the staging folder of the job, and verifies the copy.</summary>
+    /// <summary>Copies a local folder to the job's staging folder, and verifies the copied files.</summary>
     public async Task<string> CopyLocalAsync(Job job, string from, InstanceId instance, CancellationToken cancel)
     {
         var paths = parts.Self.Paths;
@@ -75,8 +75,8 @@ internal sealed class CopyFetch(AgentContext parts)
     }
 
     /// <summary>
-    /// Copies the folder that another node serves to the staging folder of the job, and verifies the copy. An interrupted
-    /// transfer is resumed.
+    /// Copies a folder from another node to the job's staging folder, and verifies the copied files. An interrupted transfer is
+    /// resumed.
     /// </summary>
     public async Task<string> TransferAsync(Job job, Node from, string prefix, InstanceId instance, CancellationToken cancel)
     {

@@ -80,10 +80,10 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
     }
 
     /// <summary>
-    /// Makes the previous data the home again. The restored data is retained for a while, because the instance ran on it and
-    /// users may have written to it.
+    /// Undoes a restore by reinstating the previous data folder. The restored data is retained for a while, because users may
+    /// have written to it.
     /// </summary>
-    /// <returns>The folder with the restored data, or null if that data never replaced the home.</returns>
+    /// <returns>The folder with the restored data, or null if the restore never replaced the data folder.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? RollBack(Assignment assignment, long job, DateTimeOffset now)
     {

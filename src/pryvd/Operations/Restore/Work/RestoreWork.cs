@@ -8,7 +8,7 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Performs the node-local steps of a restore (S5): downloads the backup into a staging folder, and swaps that folder with the
+/// Performs the node-local steps of a restore: downloads the backup into a staging folder, and swaps that folder with the
 /// instance's data folder.
 /// </summary>
 internal sealed class RestoreWork(AgentContext context, BackupProcessRunner backupRunner)
@@ -116,8 +116,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                         homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
                         break;
                     default:
-                        // Mark the current data as free of removed users before replacing it, because a rollback may restore this
-                        // data.
+                        // Record that the current data folder contains no data of removed users. Do this before replacing the
+                        // folder, because a rollback may bring it back.
                         _removedUsers.TryMarkClean(assignment.Instance);
                         homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
                         return

@@ -23,8 +23,8 @@ internal sealed class Reboot(IDriver driver, bool isService)
     public WorkKind Kind => new(JobWork.Reboot, (request, _) => RunAsync(request));
 
     /// <summary>
-    /// Triggers the reboot. The work completes when the restarted daemon detects the new boot. A reboot cannot be undone, so a
-    /// cancelled job still waits for the reboot.
+    /// Triggers the reboot. The job task completes when the restarted daemon detects the new boot. A reboot cannot be undone, so
+    /// a cancelled job still waits for it.
     /// </summary>
     private async Task<string> RunAsync(WorkRequest request)
     {

@@ -37,12 +37,12 @@ internal static class FileBlocks
         return hashes;
     }
 
-    /// <summary>Finds the blocks that differ from another file.</summary>
-    /// <param name="file">The file to read. Concurrent writes show up in the next comparison.</param>
+    /// <summary>Finds the blocks in which a file differs from another file.</summary>
+    /// <param name="file">The file to read. Concurrent writes are detected by the next comparison.</param>
     /// <param name="otherHashes">The block hashes of the other file.</param>
     /// <param name="changed">Receives the offset and content of each differing range, from several threads. Zero blocks beyond
     /// the end of the other file do not count as different.</param>
-    /// <returns>The hashes of this file, which the other file has too once the differences are applied.</returns>
+    /// <returns>The block hashes of this file. They also describe the other file once the differences are applied.</returns>
     public static ulong[] Compare(
         SafeFileHandle file,
         long length,

@@ -22,7 +22,10 @@ internal sealed class HotFiles : IAsyncDisposable
     /// <summary>Minimum size of a file that is synchronized this way.</summary>
     public const long MinFileBytes = 16 << 20;
 
-    /// <summary>Rsync is fast enough if the large files total less than this multiple of the minimum size.</summary>
+    /// <summary>
+    /// Block-level synchronization is used only if the large files total at least this factor times the minimum file size. Below
+    /// that, rsync is fast enough.
+    /// </summary>
     private const int MinTotalFactor = 8;
 
     /// <summary>
@@ -34,8 +37,8 @@ internal sealed class HotFiles : IAsyncDisposable
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A block header holds the file's number, the offset and the length. If the length is zero, the offset is the file's length,
-    /// and the modification time follows.
+    /// Size of a block header, which holds the file number, offset and length. A length of zero marks a file's final record: the
+    /// offset is then the file's size, and the modification time follows.
     /// </summary>
     private const int HeaderBytes = 16;
 
@@ -99,7 +102,9 @@ internal sealed class HotFiles : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the pipe when the source exits, so that writers do not block.</summary>
+    /// <summary>
+    /// Connects to the source node. Closes the pipe when the remote process exits, so that writers do not block.
+    /// </summary>
     private async Task<SourceResult> ConnectAsync(IHomeSource source)
     {
         var read = _up.Reader.AsStream();

@@ -10,8 +10,9 @@ namespace Pryvd.Operations.Work;
 /// <param name="runningLimit">Maximum time for which the instance may be paused if it is running.</param>
 internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpan runningLimit, string home)
 {
+    /// <summary>Pauses the instance while the action runs.</summary>
     /// <returns>The length of the pause in milliseconds.</returns>
-    /// <exception cref="SnapshotException">The processes did not stay paused until the work had finished.</exception>
+    /// <exception cref="SnapshotException">The processes resumed before the action had finished.</exception>
     public int Run(Action<CancellationToken> work)
     {
         try

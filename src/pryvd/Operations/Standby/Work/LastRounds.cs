@@ -7,7 +7,7 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Requests a final refresh of the standbys of this node's stopped instances before the machine shuts down, so that the standbys
+/// Requests a final standby sync for each stopped instance on this node before the machine shuts down, so that the standbys
 /// contain the last writes.
 /// </summary>
 internal static class LastRounds
@@ -23,7 +23,7 @@ internal static class LastRounds
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long the standby node waits for the stop to appear in the replicated state.</summary>
+    /// <summary>How long the standby node waits for the instance to be recorded as stopped in the cluster state.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);

@@ -23,10 +23,14 @@ internal static class LocalCopy
     public static Task CopyAsync(IDriver? driver, string from, string to, CancellationToken cancel) =>
         CopyAsync(driver, from, to, "--reflink=auto", cancel);
 
-    /// <summary>Makes a writable copy that shares all blocks with a folder that nothing writes to.</summary>
+    /// <summary>
+    /// Creates a writable copy of a folder that shares all disk blocks with the original. The original must not be written to
+    /// meanwhile.
+    /// </summary>
     /// <param name="driver">Runs the command. If null, the command runs as a child of this daemon.</param>
     /// <param name="to">The destination, which must not exist yet.</param>
-    /// <returns>False if the file system cannot share the blocks or is full. Nothing is left at the destination then.</returns>
+    /// <returns>False if the file system cannot share blocks or is full. In that case nothing is left at the
+    /// destination.</returns>
     public static async Task<bool> TryShareAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
         if (!Reflinks.AreSupported(Path.GetDirectoryName(to)!))

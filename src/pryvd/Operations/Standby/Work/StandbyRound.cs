@@ -1,6 +1,5 @@
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Model;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
