@@ -375,7 +375,7 @@ internal static class RunningNotices
         && UpdateProgress.From(state, component).Phase == UpdatePhase.Halted;
 
     private static string Why(InstanceId id, InstanceStatus status) =>
-        $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' says {(status.Detail.Length > 0 ? "more" : "why")}.";
+        $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' shows {(status.Detail.Length > 0 ? "details" : "why")}.";
 
     /// <summary>
     /// Whether an instance is stuck. Failing health checks do not count, because the instance is then restarted, unless its

@@ -31,7 +31,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
             throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "n2 supports command set 1 only")
         );
         var refused = await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"));
-        Assert.Contains("n2 knows", refused.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("n2 supports", refused.Error.ToString(), StringComparison.Ordinal);
         Assert.False(Path.Exists(_folder.In("place")));
 
         _daemon.On<SetVarsRequest>(_ => new WriteReply());

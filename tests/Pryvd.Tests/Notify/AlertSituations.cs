@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Pryv.Consensus;
 using Pryvd.Health;
 using Pryvd.Model;
-using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Receivers;

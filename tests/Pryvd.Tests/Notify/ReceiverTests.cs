@@ -189,7 +189,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
 
     [Theory]
     [InlineData("""{"slack": "hooks.slack.com"}""", "begins with http")]
-    [InlineData("""{"mail": "ops@example.com", "kinds": ["discs"]}""", "none of cluster, node")]
+    [InlineData("""{"mail": "ops@example.com", "kinds": ["discs"]}""", "not one of cluster, node")]
     [InlineData("""{"mail": "ops@example.com", "user": "ops"}""", "together")]
     [InlineData("""{"mail": "a@b", "slack": "http://x"}""", "mail and slack")]
     [InlineData("""{"command": ["wall"]}""", "absolute path")]

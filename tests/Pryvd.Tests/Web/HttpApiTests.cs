@@ -48,7 +48,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [Theory]
     [InlineData("v1/Nodes/ListNode", HttpStatusCode.NotFound, "Did you mean 'Nodes/ListNodes'?")]
     [InlineData("v1/Artifacts/PutArtifact", HttpStatusCode.NotFound, "There is no method")]
-    [InlineData("v1/%2e%2e/Nodes", HttpStatusCode.NotFound, "There is no")]
+    [InlineData("v1/%2e%2e/Nodes", HttpStatusCode.NotFound, "was not found")]
     [InlineData("pryv.v1.Nodes/ListNodes", HttpStatusCode.NotFound, "the API at /v1")]
     [InlineData("v1/Cluster/Leave", HttpStatusCode.MethodNotAllowed, "called with POST")]
     [InlineData("v1/Nodes/ListNodes?stale=true", HttpStatusCode.BadRequest, "Valid parameters: mode.stale")]

@@ -101,7 +101,7 @@ public sealed class ArtifactFetchTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "announced",
+            "declared size",
             (await Assert.ThrowsAsync<RpcException>(() => node.PutAsync([1, 2, 3], [1, 2, 3, 4]))).Status.Detail,
             StringComparison.Ordinal
         );
