@@ -26,7 +26,10 @@ case $1 in
   net) summarize Category=Net ;;
   network) summarize "$(classes EndToEnd.Network.)" ;;
   update) summarize "$(classes UpdateUnderLoadTests)" ;;
-  https) summarize "$(classes HttpsTests DoorTests)" ;;
+  https)
+    sh tests/install-https.sh
+    summarize "$(classes HttpsTests DoorTests)"
+    ;;
   many) MANY=${MANY:-1000} summarize "$(classes ManyInstancesTests)" ;;
   upgrade)
     tests/releases.sh "$out/releases"

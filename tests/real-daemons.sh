@@ -30,6 +30,8 @@ case $? in
   *) failed=1 ;;
 esac
 
+if grep -qE '(Https|BehindTheDoor)Tests-Long ' <<<"$groups"; then sh tests/install-https.sh || failed=1; fi
+
 echo "Tests with real daemons: $(cut -d' ' -f1 <<<"$groups" | xargs)"
 run_isolated() {
   unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2"
