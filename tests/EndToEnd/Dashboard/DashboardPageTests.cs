@@ -379,8 +379,9 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     }
 
     [BrowserFact]
-    public Task V1_a_failed_run_is_named_and_leads_to_its_output() =>
-        WithPageAsync(async page =>
+    public async Task V1_a_failed_run_is_named_and_leads_to_its_output()
+    {
+        await WithPageAsync(async page =>
         {
             var file = site.Leader.PathOf("nightly.yaml");
             await File.WriteAllTextAsync(
@@ -401,8 +402,11 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 StringComparison.Ordinal
             );
             await ShowsAsync(page, "1970", isWanted: false);
-            (await site.Leader.Cli("component", "delete", "nightly", "--yes")).Ok();
         });
+
+        // The page is closed first. Otherwise it may request the deleted component, and the browser logs the 404 as an error.
+        (await site.Leader.Cli("component", "delete", "nightly", "--yes")).Ok();
+    }
 
     private static Task ChooseAsync(IPage page, string action) =>
         page.EvaluateExpressionAsync(
@@ -435,7 +439,8 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         await test(page);
         lock (_errors)
         {
-            Assert.DoesNotContain(_errors, fault => expected is null || !fault.Contains(expected, StringComparison.Ordinal));
+            var unexpected = _errors.FindAll(fault => expected is null || !fault.Contains(expected, StringComparison.Ordinal));
+            Assert.True(unexpected.Count == 0, string.Join('\n', unexpected));
         }
     }
 

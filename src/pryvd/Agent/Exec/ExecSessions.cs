@@ -20,6 +20,7 @@ internal sealed class ExecSessions
     private const int MaxSessions = 64;
     private const int NotFoundExitCode = 127;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PreviousShellTimeout = TimeSpan.FromSeconds(10);
     private readonly ConcurrentDictionary<ExecSession, InstanceId> _running = new();
     private readonly ConcurrentDictionary<InstanceId, ShellContainer> _shells = new();
     private int _count;
@@ -117,11 +118,7 @@ internal sealed class ExecSessions
     {
         var instance = assignment.Instance.Parent;
         var shell = new ShellContainer(context, assignment);
-        if (!_shells.TryAdd(instance, shell))
-        {
-            throw Errors.Conflict($"{instance} is stopped, and another exec session already has its data; end that one first.");
-        }
-
+        await RegisterShellAsync(instance, shell, cancel);
         try
         {
             // Checks again after registering the container, to avoid a race with a start of the instance. Either the start sees
@@ -140,6 +137,23 @@ internal sealed class ExecSessions
         {
             await shell.DisposeAsync();
             _shells.TryRemove(instance, out _);
+        }
+    }
+
+    /// <summary>
+    /// Waits briefly for the previous session. Its client gets the exit code before its container is removed, so the next command
+    /// of a script can arrive while that container still exists.
+    /// </summary>
+    private async Task RegisterShellAsync(InstanceId instance, ShellContainer shell, CancellationToken cancel)
+    {
+        for (var waited = TimeSpan.Zero; !_shells.TryAdd(instance, shell); waited += PollInterval)
+        {
+            if (waited >= PreviousShellTimeout)
+            {
+                throw Errors.Conflict($"{instance} is stopped, and another exec session is using its data; end that one first.");
+            }
+
+            await Task.Delay(PollInterval, cancel);
         }
     }
 
