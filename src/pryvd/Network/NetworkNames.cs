@@ -62,7 +62,7 @@ public static class NetworkNames
         );
     }
 
-    /// <summary>As in compose, all programs of a project are in its default network, and so are the copies of its parts.</summary>
+    /// <summary>Returns the networks of a process. As in compose, all processes of a project share its default network.</summary>
     private static IEnumerable<string> NetworksOf(ComponentSpec spec, ComponentSpec process) =>
         process.Networks.Append($"{(spec.Owner.Length > 0 ? spec.Owner : spec.Name)}_default");
 

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What the programs of a clone are told about their ports, their role and their node.</summary>
+/// <summary>Computes the ports, role and node information that a cloned instance receives.</summary>
 internal static class CloneView
 {
     private const string Loopback = "127.0.0.1";

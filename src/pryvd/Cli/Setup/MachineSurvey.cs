@@ -50,7 +50,7 @@ internal sealed class MachineSurvey
 
     public string System => Fact("system");
 
-    /// <summary>As printed by uname, such as x86_64.</summary>
+    /// <summary>The machine's CPU architecture as reported by uname, such as x86_64.</summary>
     public string Architecture => Fact("architecture");
 
     public string Kernel => Fact("kernel");

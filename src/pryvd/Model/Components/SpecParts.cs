@@ -13,7 +13,7 @@ public enum Driver
     Container,
 }
 
-/// <summary>What happens to an instance when its node is dead.</summary>
+/// <summary>Decides whether an instance waits for its dead node or starts on another node.</summary>
 public enum HomePolicy
 {
     /// <summary>The instance waits for its node, which has the only copy of its data.</summary>
