@@ -39,7 +39,7 @@ public sealed class RsyncResultTests
             End(11, "No space left on device")
         );
         Assert.True(vanished.IsComplete(isLive: true) && !vanished.IsComplete(isLive: false));
-        Assert.True(partial.IsRetryable(isLive: true) && !partial.IsRetryable(isLive: false));
+        Assert.True(partial.IsRetryable(isLive: true) && !partial.IsComplete(isLive: false));
         Assert.False(full.IsRetryable(isLive: true));
         Assert.Equal("No space left on device", full.Reason);
     }

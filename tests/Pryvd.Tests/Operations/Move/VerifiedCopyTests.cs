@@ -90,6 +90,21 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
     }
 
     [ProgramFact("rsync", asRoot: true)]
+    public async Task A_last_copy_replaces_a_folder_with_a_hard_link_to_a_named_pipe()
+    {
+        var rounds = Damaging(":");
+        Directory.CreateDirectory($"{Home}/link");
+        await rounds.CopyLiveAsync(verify: false, default);
+        using var change = System.Diagnostics.Process.Start("sh", ["-c", $"cd {Home} && rmdir link && mkfifo a && ln a link"]);
+        await change.WaitForExitAsync();
+        _source.IsLive = false;
+
+        await rounds.CopyFinalAsync(default);
+
+        Assert.True(File.Exists($"{Copy}/link"));
+    }
+
+    [ProgramFact("rsync", asRoot: true)]
     public async Task A_local_copy_is_verified_too()
     {
         await File.WriteAllTextAsync($"{Home}/data", "right");

@@ -54,12 +54,15 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
     /// </summary>
     public bool MayBeConcurrentChange => Local.ExitCode is Partial or ProtocolError;
 
-    /// <summary>Whether retrying rsync might succeed.</summary>
+    /// <summary>
+    /// Whether retrying rsync might succeed. A partial transfer is retried even if no file changes. For example, rsync fails once
+    /// when it replaces a folder with a hard link to a named pipe.
+    /// </summary>
     public bool IsRetryable(bool isLive) =>
         !Remote.IsRefused
         && (
             IsConnectionError(Local.ExitCode)
-            || Local.ExitCode is null or Crashed or Terminated or > SignalBase
+            || Local.ExitCode is null or Partial or Crashed or Terminated or > SignalBase
             || (isLive && MayBeConcurrentChange)
         );
 
