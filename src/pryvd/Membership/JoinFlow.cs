@@ -135,7 +135,7 @@ internal static class JoinFlow
         handler.SslOptions = PeerTls.Joiner(token.Authority, host.Clock, check => rejection = check.Reason);
         using var channel = GrpcChannel.ForAddress(
             $"https://{peer}",
-            new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true }
+            new GrpcChannelOptions { HttpHandler = new ConnectTimeoutHandler(handler), DisposeHttpClient = true }
         );
         try
         {

@@ -99,7 +99,7 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
             $"https://{address}",
             new GrpcChannelOptions
             {
-                HttpHandler = handler,
+                HttpHandler = new ConnectTimeoutHandler(handler),
                 DisposeHttpClient = true,
                 MaxReceiveMessageSize = PeerProtocol.MaxMessageBytes,
                 MaxSendMessageSize = PeerProtocol.MaxMessageBytes,

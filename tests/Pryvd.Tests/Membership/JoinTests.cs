@@ -1,8 +1,11 @@
+using System.Net;
+using System.Net.Sockets;
+using Pryvd.Hosting;
 using Pryvd.Tests.Sessions;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>M4: settings that are registered for a node before it joins.</summary>
+/// <summary>M4: joining a cluster.</summary>
 public sealed class JoinTests
 {
     [Fact]
@@ -16,5 +19,17 @@ public sealed class JoinTests
 
         var nodes = cluster[0].Session.Store.Read().State.Nodes;
         Assert.Equal(["default", "eu", "default"], nodes.Active.Select(node => node.Group));
+    }
+
+    [Fact]
+    public async Task A_peer_that_never_answers_is_skipped()
+    {
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+
+        await cluster.JoinAsync("observer", firstPeers: HostAndPort.Parse($"{silent.LocalEndpoint}", 0)!);
+
+        Assert.Equal(2, cluster[0].Session.Store.Read().State.Nodes.Active.Count());
     }
 }

@@ -39,7 +39,8 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
     }
 
     /// <summary>Joins a new node and waits until its own state shows it as ready.</summary>
-    public async Task<Machine> JoinAsync(string role, string datacenter = "dc1")
+    /// <param name="firstPeers">Addresses that the node tries before that of a running member.</param>
+    public async Task<Machine> JoinAsync(string role, string datacenter = "dc1", params HostAndPort[] firstPeers)
     {
         var machine = await AddAsync(datacenter);
         var admitting = Running.First();
@@ -48,7 +49,7 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
         {
             await JoinFlow.RunAsync(
                 machine.Host,
-                [HostAndPort.Parse(admitting.Host.Address, 0)!],
+                [.. firstPeers, HostAndPort.Parse(admitting.Host.Address, 0)!],
                 token,
                 "",
                 [],
