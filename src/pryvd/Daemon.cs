@@ -31,7 +31,7 @@ public static class Daemon
 
     /// <summary>
     /// A disk that does not respond within this timeout is considered hung. The timeout is long because a busy disk may take
-    /// seconds. A leader steps down before the timeout expires.
+    /// seconds. A leader with a slow disk gives up its leadership before this timeout expires.
     /// </summary>
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(15);
 
@@ -154,7 +154,7 @@ public static class Daemon
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The daemon is stopping. It continues to join the cluster after its next start.
+            // The daemon is stopping, which cancelled the join. The daemon resumes joining the cluster at its next start.
         }
         catch (Exception failure)
         {

@@ -15,7 +15,9 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd;
 
-/// <summary>The objects that live as long as the daemon: its membership, its agent, and the connection to the guard.</summary>
+/// <summary>
+/// The services that live as long as the daemon: its cluster membership, its node agent, and its connection to the guard process.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class NodeServices : IAsyncDisposable
 {

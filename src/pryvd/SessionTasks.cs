@@ -32,7 +32,8 @@ internal sealed class SessionTasks(
     private readonly CurrentLeaderLoop _leaderLoop = new(host);
 
     /// <summary>
-    /// Runs discovery and notification commands. Like instances, these commands are child processes of the guard.
+    /// Runs the commands for discovery and notifications. Like instances, these commands are child processes of the guard
+    /// process.
     /// </summary>
     private RunCommand CommandRunner => agent is null ? RejectCommand : agent.RunCommandAsync;
 
@@ -57,7 +58,8 @@ internal sealed class SessionTasks(
     ) => Task.FromResult<(string, string?)>(("", "was not run: this node does not run commands"));
 
     /// <summary>
-    /// Checks the integrity of the state database. The check reads every row, so it is delayed until the startup load has passed.
+    /// Checks the integrity of the state database. The check reads every row, so it is delayed until the node is no longer busy
+    /// starting up.
     /// </summary>
     private static async Task CheckIntegrityAsync(ClusterSession session)
     {

@@ -25,8 +25,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent;
 
 /// <summary>
-/// The agent that runs this node's instances. It lives as long as the daemon, and starts a new runner each time the node becomes
-/// a cluster member or an observer. Only one runner is active at a time.
+/// The agent that runs this node's instances. The agent lives as long as the daemon. It starts a new event loop (runner) each
+/// time the node becomes a cluster member or an observer. Only one runner is active at a time.
 /// </summary>
 internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images)
     : IWorkloads,
@@ -168,7 +168,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>
     /// Handles a machine shutdown: notifies the cluster, then stops the instances as their component files specify.
     /// </summary>
-    /// <param name="extendTimeout">Receives the time that the shutdown may take.</param>
+    /// <param name="extendTimeout">Called with the maximum time that the shutdown may take.</param>
     public Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout) =>
         _runner?.ShutDownMachineAsync(extendTimeout) ?? Task.CompletedTask;
 
@@ -297,8 +297,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     }
 
     /// <summary>
-    /// Describes this node for the agent. Each call generates a new random id, because the agent's reports to the leader are
-    /// numbered from the start again in each cluster session.
+    /// Builds the agent's description of this node. Each call generates a new random id. The id is needed because the sequence
+    /// numbers of the agent's reports to the leader restart in each cluster session.
     /// </summary>
     private AgentSelf Self(ClusterSession session) =>
         new(

@@ -8,8 +8,8 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Computes the changes made by an apply request. When a request is retried after a leader failure, the state may already contain
-/// the changes; the diff is then reconstructed from the events.
+/// Computes the changes that an apply request made. If the request was retried after a leader failure, the cluster state may have
+/// contained the changes before the retry arrived. In that case, the changes are reconstructed from the event history.
 /// </summary>
 internal static class AppliedDiffs
 {
@@ -30,7 +30,8 @@ internal static class AppliedDiffs
             return ComponentRequests.Diffs(before.State, specs);
         }
 
-        // The events of a command are contiguous, with at most one per spec.
+        // A command produces consecutive events, and at most one event per component spec. Reading as many events as there are
+        // specs is therefore enough.
         var events = now.EventsAfter(since, ComponentSubject(""), specs.Count)
             .Events.Where(item => item.Position.Index == index)
             .ToDictionary(item => item.Subject, StringComparer.Ordinal);

@@ -97,7 +97,9 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
                 actor.Node
             );
 
-    /// <summary>Logs that an operator connected to another node has started a program in an instance on this node.</summary>
+    /// <summary>
+    /// Logs that an operator started a program in an instance on this node, through a connection to another node.
+    /// </summary>
     /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on the authorizing node.</param>
     public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) =>
         log.ForContext(LogCategory.Property, LogCategory.Audit)

@@ -61,7 +61,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
 
     public override async Task<WriteReply> RestoreBackup(RestoreBackupRequest request, ServerCallContext context)
     {
-        // The state must be current, because a node may have just been removed through another node.
+        // Waits for the latest cluster state, because a node may have just been removed by a request that another node handled.
         await Reads.ConfirmAsync(host.RequireSession(), context);
         var state = host.RequireSession().Store.Read().State;
         _ = CreateRestoreJob(state, request);

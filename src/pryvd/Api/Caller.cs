@@ -32,7 +32,8 @@ internal static class Caller
         private Actor _actor = new("", (int)peer.Uid, peer.Pid);
 
         /// <summary>
-        /// Returns the caller's Actor for the given node name. The object is cached, because a node's name changes only once.
+        /// Returns the caller's identity (Actor) with the given node name. The object is cached, because a node's name changes
+        /// only once.
         /// </summary>
         public Actor On(string node)
         {
@@ -42,7 +43,9 @@ internal static class Caller
     }
 }
 
-/// <summary>A caller on another machine, authenticated by a token over TLS. Stored as a feature of the request.</summary>
+/// <summary>
+/// A caller on another machine, authenticated by a token over TLS. The object is stored in the HTTP request's feature collection.
+/// </summary>
 /// <param name="Name">The name configured for the token.</param>
 /// <param name="Address">The client's address.</param>
 /// <param name="MayOperate">Whether the caller may write, or only read.</param>

@@ -8,7 +8,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Answers requests for clones and rehearsals.</summary>
+/// <summary>Handles requests to clone a component or to rehearse an update on a temporary clone.</summary>
 internal static class CloneRequests
 {
     public static CloneRequest Parse(ClusterState state, CreateCloneRequest request)
@@ -19,7 +19,7 @@ internal static class CloneRequests
         return parsed;
     }
 
-    /// <summary>Checks everything that can be known before the clone exists.</summary>
+    /// <summary>Validates a request for a clone, as far as possible without creating the clone.</summary>
     public static PlanCloneReply Plan(ClusterState state, CreateCloneRequest request)
     {
         var parsed = Parse(state, request);

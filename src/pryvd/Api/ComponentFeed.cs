@@ -17,7 +17,7 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Limits CPU use: after each scan of the components, the feed sleeps for this multiple of the scan's duration.
+    /// Limits CPU use. After scanning the components for changes, the feed sleeps this many times as long as the scan took.
     /// </summary>
     private const int IdleFactor = 4;
 

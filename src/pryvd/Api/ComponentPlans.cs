@@ -160,8 +160,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     }
 
     /// <summary>
-    /// Whether to show a hint that a proxy or a component with routes may not need a lease. The hint is shown only when the
-    /// component first gets a lease.
+    /// Whether to show the hint that a component may not need a lease. The hint applies to proxies and to components with routes.
+    /// It is shown only for the change that first gives the component a lease.
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
@@ -261,7 +261,10 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         return shown;
     }
 
-    /// <summary>Returns the state as it would be once the derived components have followed the spec.</summary>
+    /// <summary>
+    /// Returns the cluster state as it would be after the spec's derived components were updated to match it. A derived component
+    /// runs the extra copies of a part that is spread over several nodes.
+    /// </summary>
     private static ClusterState WithDerived(ClusterState state, Model.Components.ComponentSpec spec)
     {
         var components = state.Running.Components;

@@ -49,7 +49,8 @@ internal static class ComponentRequests
         var isSupported = Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Fifth) is null;
         if (!isSupported)
         {
-            // Until 0.6: nodes of 0.4 do not know the keys of the private network, which the import may have written.
+            // Until 0.6: removes the private network settings, which the compose import may have added. Nodes that run version
+            // 0.4 do not understand these settings.
             spec = spec with
             {
                 Parts = [.. spec.Parts.Select(part => part with { Networks = [] })],
@@ -123,7 +124,10 @@ internal static class ComponentRequests
         return command;
     }
 
-    /// <summary>An unchanged spec gets no version check, because it cannot conflict with another change.</summary>
+    /// <summary>
+    /// Adds to the command the version that each changed component must currently have, to detect concurrent changes. An
+    /// unchanged spec needs no such check, because it cannot conflict with another change.
+    /// </summary>
     private static void AddVersionChecks(ClusterState state, PutComponent command, IReadOnlyList<long> versions)
     {
         for (var i = 0; i < versions.Count; i++)
@@ -175,7 +179,9 @@ internal static class ComponentRequests
     }
 
     /// <summary>Returns the component's spec with a new count.</summary>
-    /// <param name="part">The part whose count per instance is set, or empty to set the number of instances.</param>
+    /// <param name="part">
+    /// The part whose number of processes per instance is set. Empty to set the component's number of instances instead.
+    /// </param>
     public static ComponentSpec Scaled(Component component, string part, int count)
     {
         if (part.Length > 0 && component.Spec.Parts.All(other => other.Name != part))

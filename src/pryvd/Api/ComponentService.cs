@@ -184,7 +184,8 @@ internal sealed class ComponentService(
     }
 
     /// <summary>
-    /// Explains the instance from the replicated state only. Planning needs the node reports, which only the leader has.
+    /// Explains the instance's status using only this node's copy of the replicated state. The explanation cannot include the
+    /// planner's decisions, because planning needs the node reports, which only the leader has.
     /// </summary>
     private async Task<ExplainInstanceReply> ExplainLocallyAsync(ReadMode mode, InstanceId instance, ServerCallContext context)
     {

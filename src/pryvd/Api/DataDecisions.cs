@@ -13,12 +13,13 @@ namespace Pryvd.Api;
 /// </summary>
 internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
 {
-    /// <summary>How long to retry while a newly assigned node has not yet seen the assignment.</summary>
+    /// <summary>How long to retry the request while the instance's new node has not yet learned of its assignment.</summary>
     private static readonly TimeSpan AssignmentTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    /// <exception cref="RpcException">The request is invalid, the home does not exist, or its node rejected the request or is
-    /// unreachable.</exception>
+    /// <exception cref="RpcException">
+    /// The request is invalid, the instance has no data folder, or the instance's node rejected the request or is unreachable.
+    /// </exception>
     public async Task<DecideDataReply> SendAsync(DecideDataRequest request, ServerCallContext context)
     {
         InstanceNode.RequireOperator(host.RequireSession());

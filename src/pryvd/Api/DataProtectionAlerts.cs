@@ -12,8 +12,8 @@ internal static class DataProtectionAlerts
     private const int MaxListedNames = 5;
 
     /// <summary>
-    /// How long the data loss alert stays active after a failover. The leader also records an incident, which remains until it is
-    /// acknowledged. Incidents are not recorded while any node runs version 0.4.
+    /// How long the data loss alert stays active after a failover. The leader also records the loss as an incident, which remains
+    /// until an operator acknowledges it. No incident is recorded while any node runs version 0.4.
     /// </summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 
@@ -105,7 +105,8 @@ internal static class DataProtectionAlerts
     }
 
     /// <summary>
-    /// Reports standbys that have no working node. Failed syncs are reported by the standby's own node instead.
+    /// Reports instances whose standby is not on a working node. A failed standby sync is not reported here, because the node
+    /// that holds the standby reports it.
     /// </summary>
     private static IEnumerable<Notice> MissingStandbys(ClusterState state, long nowMs) =>
         from assignment in state.Running.Assignments.All

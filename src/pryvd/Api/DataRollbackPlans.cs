@@ -9,7 +9,10 @@ using FormerVersion = Pryv.V1.FormerVersion;
 
 namespace Pryvd.Api;
 
-/// <summary>Describes in a plan what will happen to the data of components with <c>rollback: data</c>.</summary>
+/// <summary>
+/// Builds the notes in an update or rollback plan that tell the operator what will happen to the data of components with
+/// <c>rollback: data</c>.
+/// </summary>
 internal static class DataRollbackPlans
 {
     private const int MaxNamedInstances = 20;

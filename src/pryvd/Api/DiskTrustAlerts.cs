@@ -7,8 +7,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Builds alerts for instances that cannot start until a leader has verified this node's disk. Each alert includes the command to
-/// force the start.
+/// Builds alerts for instances that cannot start until a leader has confirmed that this node's disk is not an outdated image.
+/// Each alert includes the command to force the start.
 /// </summary>
 internal static class DiskTrustAlerts
 {

@@ -10,7 +10,10 @@ namespace Pryvd.Api;
 /// Streams the current records, then each change. A change carries the record's latest state, so a lagging watcher skips
 /// intermediate versions.
 /// </summary>
-/// <param name="subject">Subject prefix of the events that signal a change.</param>
+/// <param name="subject">
+/// A prefix that selects the events to watch. An event is selected if its subject (the name of the changed object) starts with
+/// this prefix.
+/// </param>
 internal abstract class Feed<T>(string subject)
     where T : class
 {
@@ -33,12 +36,12 @@ internal abstract class Feed<T>(string subject)
     }
 
     /// <summary>
-    /// Returns the current records. Only the last record may contain a resume position, because a reader cannot resume in the
-    /// middle of the initial list.
+    /// Returns the records that exist when the watch starts. Only the last record may carry a position for resuming the watch,
+    /// because a client cannot resume in the middle of this initial list.
     /// </summary>
     protected virtual IEnumerable<T> InitialItems(ReadView view) => [];
 
-    /// <param name="view">A state that includes all effects of the events.</param>
+    /// <param name="view">A cluster state in which all the given events have already been applied.</param>
     protected abstract IEnumerable<T> Changes(ReadView view, IReadOnlyList<Event> events);
 
     /// <summary>

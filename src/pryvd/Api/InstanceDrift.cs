@@ -34,8 +34,8 @@ internal static class InstanceDrift
                 return $"should stop, but is {shown.State} on {shown.Node}";
             }
 
-            // The instance does not count as stopped yet. Its assignment still requires it to run, so its node may be starting
-            // it.
+            // The instance does not count as stopped yet. The leader has not yet told its node to stop it, so the node may be
+            // starting it right now.
             return assignment.Wanted ? $"should stop, but may be starting on {shown.Node}" : "";
         }
 
@@ -45,7 +45,8 @@ internal static class InstanceDrift
             return "is waiting to be removed";
         }
 
-        // A scheduled instance that is running now switches to the new version at its next start.
+        // A scheduled instance that is currently running does not count as outdated, because it switches to the new version at
+        // its next start.
         if (shown.NextRunMs > 0 && !isScheduled)
         {
             return "";

@@ -6,7 +6,10 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>Streams instance changes. Several changes of one instance may be merged into one message.</summary>
-/// <param name="component">The component to watch with its derived components, or empty for all.</param>
+/// <param name="component">
+/// The component to watch, or empty for all components. Derived components such as shop.web, which run the component's parts on
+/// further nodes, are watched too.
+/// </param>
 internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(SubjectPrefix + component)
 {
     private const string SubjectPrefix = "instance/";
@@ -27,7 +30,10 @@ internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(Subj
             .Where(id => IsWatched(view.State, id.Split('/')[0]))
             .Select(id => Change(view.State, id));
 
-    /// <summary>The record of a derived component is removed with its last instance, which is then known only by name.</summary>
+    /// <summary>
+    /// Whether the named component is watched. A derived component such as shop.web is recognized by its name, because its record
+    /// is deleted together with its last instance.
+    /// </summary>
     private bool IsWatched(ClusterState state, string name) =>
         component.Length == 0
         || name == component

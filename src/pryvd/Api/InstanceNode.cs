@@ -12,8 +12,8 @@ namespace Pryvd.Api;
 internal static class InstanceNode
 {
     /// <summary>
-    /// Throws if this node is read-only. Call this for writes that are handled locally. Forwarded calls are checked by the
-    /// receiving node.
+    /// Throws if users of this node have only read access. Call this method for writes that this node handles itself. A forwarded
+    /// call is checked by the node that receives it.
     /// </summary>
     /// <exception cref="RpcException">Users of this node have read-only access.</exception>
     public static void RequireOperator(ClusterSession session)

@@ -21,7 +21,7 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
 
     /// <summary>
     /// Assigns the instance to an active node and waits for the assignment. Does nothing if the instance is already on the
-    /// requested node, or if its data folder exists and no node was requested.
+    /// requested node. Also does nothing if no node was requested and the instance's data folder still exists.
     /// </summary>
     /// <param name="instance">The replica that accepts writes.</param>
     /// <param name="to">Name of the target node, or empty for the best available node.</param>

@@ -58,8 +58,8 @@ internal sealed class JobFeed(
     }
 
     /// <summary>
-    /// Copies new output. A node is read once more after its command has exited, so that the last lines appear before the next
-    /// step.
+    /// Fetches new command output from the nodes and sends it to the client. After a command has exited, its node is read one
+    /// more time, so that the command's last lines appear before the job's next step.
     /// </summary>
     private async Task FollowOutputAsync(Job job, CancellationToken cancel)
     {
@@ -126,8 +126,8 @@ internal sealed class JobFeed(
     }
 
     /// <summary>
-    /// Waits until a log entry is applied. While a command runs, returns after the poll interval at the latest, to fetch its
-    /// output.
+    /// Waits until the next log entry is applied. While the job is running a command, the wait ends after the poll interval at
+    /// the latest, so that the caller can fetch the command's output.
     /// </summary>
     private async Task WaitForChangeAsync(Pryv.Consensus.LogIndex next, CancellationToken cancel)
     {

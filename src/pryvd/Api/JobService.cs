@@ -123,7 +123,10 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         Job Preempt(Job other) => other.IsOpen ? JobPreemption.Preempt(state, other, assignment) : other;
     }
 
-    /// <summary>Throws if the failover would be rejected, so that a conflicting job is not ended needlessly.</summary>
+    /// <summary>
+    /// Throws if the requested failover would be rejected. This is checked first, so that a conflicting job is not ended for a
+    /// failover that never starts.
+    /// </summary>
     private static void RequireFailoverPossible(ClusterState state, Model.Components.Assignment assignment, bool isMachineOff)
     {
         if (assignment.Standby is not { } standby || JobPreemption.IsNodeDown(state, standby))

@@ -9,10 +9,10 @@ namespace Pryvd.Api;
 internal static class LastCopyCheck
 {
     /// <summary>
-    /// Rejects a drain if an instance needs data on this node for its recovery. Other stored data does not block a drain, because
-    /// draining deletes nothing.
+    /// Rejects draining a node if an instance needs data on that node in order to recover. Other data on the node does not block
+    /// the drain, because draining deletes nothing.
     /// </summary>
-    /// <exception cref="Grpc.Core.RpcException">The node stores such data.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The node stores data that an instance needs in order to recover.</exception>
     public static void RequireDrainable(ClusterState state, string name)
     {
         if (state.Nodes.Find(name) is { IsRemoved: false } node)
@@ -22,10 +22,10 @@ internal static class LastCopyCheck
     }
 
     /// <summary>
-    /// Rejects removing a node that stores the last copy of an instance's data. Queries the data copies on all nodes if the
-    /// instance may be assigned to another node.
+    /// Rejects removing a node that stores the last copy of an instance's data. If the instance may be assigned to another node,
+    /// first asks all nodes which copies of the data they store.
     /// </summary>
-    /// <exception cref="Grpc.Core.RpcException">The node stores such a copy.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The node stores the last copy of an instance's data.</exception>
     public static async Task RequireRemovableAsync(ClusterSession session, string name, CancellationToken cancel)
     {
         var state = session.Store.Read().State;
@@ -43,7 +43,7 @@ internal static class LastCopyCheck
     }
 
     /// <summary>Rejects removing a node that stores the last copy of an instance's data.</summary>
-    /// <exception cref="Grpc.Core.RpcException">The node stores such a copy.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The node stores the last copy of an instance's data.</exception>
     public static void RequireRemovable(ClusterState state, string name, CopyList? catalog = null)
     {
         if (state.Nodes.Find(name) is not { IsRemoved: false } node)

@@ -69,7 +69,7 @@ internal static class LocalCopies
     public static RpcException NotFound(string id) =>
         Errors.NotFound($"No reachable node has a copy '{Clip.To(id, Names.MaxName)}'. 'pryvd data list' shows all copies.");
 
-    /// <exception cref="RpcException">The verdict forbids the deletion.</exception>
+    /// <exception cref="RpcException">The data copy must not be deleted.</exception>
     public static void RequireDeletable(DataCopy copy, DeleteVerdict verdict, bool acceptLoss)
     {
         var rejection = verdict switch

@@ -10,9 +10,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Relays an instance's output to one reader from the node that hosts the instance. In follow mode the stream stays open: an
-/// unreachable node is reported once, and the output resumes when the node is back. If the instance moves, the output continues
-/// from its new node.
+/// Relays an instance's log output from the node that hosts the instance to one client. In follow mode, the stream stays open if
+/// that node becomes unreachable. The outage is reported once, and the output resumes when the node is back. If the instance
+/// moves, the output continues from its new node.
 /// </summary>
 /// <param name="readLocal">Reads the output stored on this node.</param>
 internal sealed class LogRelay(
@@ -25,7 +25,10 @@ internal sealed class LogRelay(
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Resume positions on the instance's previous nodes, in case the instance returns to one of them.</summary>
+    /// <summary>
+    /// The position up to which the log was read on each of the instance's previous nodes. If the instance returns to one of
+    /// these nodes, reading resumes at that position.
+    /// </summary>
     private readonly Dictionary<string, string> _previousPositions = new(StringComparer.Ordinal);
     private readonly ReadLogsRequest _next = request.Clone();
     private bool _headersSent;
@@ -33,8 +36,10 @@ internal sealed class LogRelay(
     private bool _isUnreachable;
 
     /// <param name="instance">A configured instance, which may not have a node yet.</param>
-    /// <exception cref="RpcException">The instance no longer exists, or its node is unreachable and the reader is not following
-    /// or has received nothing yet.</exception>
+    /// <exception cref="RpcException">
+    /// The instance no longer exists, or its node is unreachable. In follow mode, an unreachable node causes this exception only
+    /// if the client has not received any output yet.
+    /// </exception>
     public async Task RunAsync(InstanceId instance)
     {
         if (request.Follow && (FindAssignment(instance) is not { } first || !HasStarted(first)))

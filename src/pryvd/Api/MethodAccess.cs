@@ -4,8 +4,8 @@ using Google.Protobuf.Reflection;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Classifies API methods for access control; see the table in docs/access.md. The class is derived from the verb at the start of
-/// the method's name, so a new method that uses a known verb needs no change here.
+/// Classifies API methods as reads or writes for access control; see the table in docs/access.md. The verb at the start of a
+/// method's name determines the classification. A new method that starts with a known verb therefore needs no change here.
 /// </summary>
 internal static class MethodAccess
 {

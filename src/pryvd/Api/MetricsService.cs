@@ -43,8 +43,8 @@ internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
     }
 
     /// <summary>
-    /// Returns the nodes to query for metrics. For an instance, all nodes are queried, its current node first, because the
-    /// instance may have moved during the last day.
+    /// Returns the nodes to query for metrics. For an instance's metrics, all nodes are queried, because the instance may have
+    /// run on other nodes during the last day. The instance's current node comes first.
     /// </summary>
     private static List<Model.Node> NodesFor(string subject, ClusterState state)
     {

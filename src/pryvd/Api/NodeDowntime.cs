@@ -4,11 +4,11 @@ using Pryvd.Model;
 namespace Pryvd.Api;
 
 /// <summary>Finds out from a node's history when the node stopped responding.</summary>
-/// <param name="historyOf">Returns the transitions of a node, the newest first.</param>
+/// <param name="historyOf">Returns a node's status changes, newest first.</param>
 internal sealed class NodeDowntime(ClusterState state, Func<NodeId, IReadOnlyList<NodeTransition>> historyOf)
 {
     /// <summary>Returns the cluster time at which the node's last downtime began, or 0 if it is not known.</summary>
-    /// <param name="atMs">Later transitions are ignored.</param>
+    /// <param name="atMs">Status changes after this cluster time are ignored.</param>
     public long SinceMs(Node node, long atMs = long.MaxValue)
     {
         var first = historyOf(node.Id)

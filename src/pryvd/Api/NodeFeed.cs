@@ -32,8 +32,8 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
     }
 
     /// <summary>
-    /// Converts an event to a node change. Returns null if a later event supersedes the change, or if the node was only
-    /// commissioned and has not joined yet.
+    /// Converts an event to a message about a changed node. Returns null if a later event supersedes the change. Also returns
+    /// null for a node that was registered with 'node commission' but has not joined yet.
     /// </summary>
     private static NodeChange? Changed(ReadView view, string name, Model.Event item) =>
         item.Kind != "node.commissioned" && view.State.Nodes.FindActive(name) is { } node && node.Changed == item.Position.Index
@@ -41,7 +41,8 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
             : null;
 
     /// <summary>
-    /// Finds the removed node by the log index of its removal, because its name may belong to another node by now.
+    /// Builds the message for a removed node. The node is looked up by the log index of its removal, because another node may
+    /// have taken its name since.
     /// </summary>
     private static NodeChange Removed(ReadView view, string name, Model.Event item)
     {

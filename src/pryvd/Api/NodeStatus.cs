@@ -20,8 +20,8 @@ internal static class NodeStatus
     private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Maximum time that an observer may go without an update from the leader. The limit is higher than for members, because
-    /// updates may pass through several nodes, each of which forwards once a second.
+    /// Maximum time that an observer node may go without an update from the leader. The limit is higher than for Raft members,
+    /// because an update may be relayed through several nodes, and each node forwards updates only once a second.
     /// </summary>
     private static readonly TimeSpan MaxLeaderSilenceOnObserver = TimeSpan.FromSeconds(5);
 
@@ -203,8 +203,8 @@ internal static class NodeStatus
             Datacenter = node?.Datacenter ?? "",
             Version = node is null ? "" : CommandVersions.ReleaseOf(node),
 
-            // A follower hides connection errors while there is a quorum. Followers do not contact each other, so the errors may
-            // be stale.
+            // A follower does not show connection errors to other nodes while the cluster has a quorum. Followers normally do not
+            // contact each other, so the errors may be outdated.
             Problem = session.Leads || !HasQuorum(session) ? session.Notices.ReasonFor(member.Node) : "",
         };
     }
@@ -232,7 +232,10 @@ internal static class NodeStatus
     /// advice is stable.
     /// </summary>
     /// <param name="currentMs">The current timeout, which is returned if it is sufficient.</param>
-    /// <param name="entryMs">The sustained 99th percentile of one round trip plus one flush.</param>
+    /// <param name="entryMs">
+    /// The time to replicate one log entry, which is one network round trip plus one disk flush. This is the sustained 99th
+    /// percentile.
+    /// </param>
     internal static int RecommendedElection(int currentMs, double entryMs) =>
         10 * entryMs <= currentMs
             ? currentMs

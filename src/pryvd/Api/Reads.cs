@@ -9,8 +9,8 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Serves reads from this node's local state: linearizable after the leader confirms the read index, or stale with a reported
-/// age.
+/// Serves reads from this node's local copy of the cluster state. A linearizable read first waits for the leader to confirm the
+/// read index. A stale read is answered immediately and reports how old the state is.
 /// </summary>
 public sealed class Reads(NodeHost host)
 {
@@ -30,8 +30,8 @@ public sealed class Reads(NodeHost host)
         await ConfirmAsync(session, context);
         if (host.Session != session)
         {
-            // This node restarted its cluster session during the read. The leader's confirmation no longer applies, because the
-            // reloaded state may be older.
+            // This node reloaded its cluster state during the read. The reloaded state may be older than the read index that the
+            // leader confirmed, so the read must fail.
             throw Errors.NoLeader("This node restarted its cluster session during the read");
         }
 

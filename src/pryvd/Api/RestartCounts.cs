@@ -37,7 +37,8 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         }
         catch (RpcException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            // The leader has changed, or runs a release that does not support the call.
+            // The leader has changed, or runs a pryvd version that does not support this call. The values are optional, so return
+            // an empty reply.
             return new GetRestartsReply();
         }
     }

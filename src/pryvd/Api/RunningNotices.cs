@@ -35,7 +35,8 @@ internal static class RunningNotices
     }
 
     /// <summary>
-    /// Reports the leased instances on a node without quorum. These instances must stop, because another node may take them over.
+    /// Reports the instances with a lease on a node that has no contact with a quorum. These instances must stop, because another
+    /// node may take them over.
     /// </summary>
     public static IEnumerable<Notice> Leased(ClusterState state, NodeId node)
     {
@@ -71,8 +72,9 @@ internal static class RunningNotices
             );
 
     /// <summary>
-    /// Returns the instances that cannot run without their current node, grouped by node. Includes idle scheduled instances.
-    /// Excludes instances that can start anywhere and finished run-once instances.
+    /// Returns the instances that cannot run without their current node, grouped by node. Scheduled instances are included even
+    /// while they wait for their next start. Instances that can start on any node are excluded, and so are run-once instances
+    /// that have finished.
     /// </summary>
     private static ILookup<NodeId, Assignment> Homes(ClusterState state) =>
         state
@@ -177,8 +179,8 @@ internal static class RunningNotices
     }
 
     /// <summary>
-    /// Returns advice on how to recover if the standby is unusable. The advice is always shown, because only the leader knows
-    /// whether a standby is complete and current.
+    /// Returns advice on how to recover an instance if its standby is unusable. The advice is always shown, because this node
+    /// cannot tell whether a standby is usable. Only the leader knows whether a standby is complete and current.
     /// </summary>
     private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
         $" 'pryvd component explain {instances.First().Instance}' shows whether the standby can be used. "
@@ -365,8 +367,8 @@ internal static class RunningNotices
             );
 
     /// <summary>
-    /// Whether the alert for a halted update already reports this instance. In all other update phases, the outage gets its own
-    /// alert.
+    /// Whether the instance's outage is already covered by the alert about its component's halted update. If the update is not
+    /// halted, the outage gets its own alert.
     /// </summary>
     private static bool IsReportedByUpdate(ClusterState state, InstanceStatus status) =>
         status.State != InstanceState.DataLost
@@ -378,8 +380,8 @@ internal static class RunningNotices
         $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' shows {(status.Detail.Length > 0 ? "details" : "why")}.";
 
     /// <summary>
-    /// Whether an instance is stuck. Failing health checks do not count, because the instance is then restarted, unless its
-    /// component disables such restarts.
+    /// Whether an instance is stuck. An instance with failing health checks normally does not count as stuck, because it will be
+    /// restarted. It does count if its component disables these restarts.
     /// </summary>
     private static bool IsStuck(InstanceStatus status) =>
         status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed

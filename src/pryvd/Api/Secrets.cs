@@ -13,8 +13,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Encrypts secrets before they are proposed and reveals them on request. On the leader, also decrypts them for nodes that do not
-/// hold the cluster keys.
+/// Encrypts secrets before they are written to the Raft log, and decrypts them on request. On the leader, also decrypts secrets
+/// for nodes that do not hold the cluster keys.
 /// </summary>
 internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
 {
@@ -22,7 +22,10 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
 
     public void Register() => leader.Register<OpenSecretsRequest, OpenSecretsReply>(SecretDecryptor.Method, OpenForNodeAsync);
 
-    /// <summary>Prepares a write for proposal on the leader. An existing secret stays encrypted unless the request asks for plain text.</summary>
+    /// <summary>
+    /// Prepares a variable write on the leader, and encrypts the value if it is a secret. A variable that is already a secret
+    /// remains one, unless the request asks for plain text.
+    /// </summary>
     public VarWrite Sealed(VarWrite write, VarAssignment requested)
     {
         if (requested.Secret || ReceiverSetting.IsKey(write.Key))
@@ -34,7 +37,8 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     }
 
     /// <summary>
-    /// Returns the decrypted JSON value of a variable version, for use in a write. The value is not shown to the caller.
+    /// Returns the decrypted JSON value of one version of a variable, so that the value can be written again. The value is not
+    /// shown to the API caller.
     /// </summary>
     public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) =>
         !item.IsSecret

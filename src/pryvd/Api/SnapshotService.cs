@@ -13,7 +13,8 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Pryv.
 {
     private const int ChunkBytes = 256 << 10;
 
-    // Limited because each snapshot needs a temporary file as large as the state.
+    // Maximum number of snapshots that are streamed at the same time. Each snapshot needs a temporary file as large as the whole
+    // cluster state.
     private const int MaxConcurrent = 2;
 
     private int _count;

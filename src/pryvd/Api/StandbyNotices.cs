@@ -31,7 +31,7 @@ internal static class StandbyNotices
     }
 
     /// <summary>
-    /// Recommends standbys for a new component with data folders, such as a compose project that is imported or taken over.
+    /// Recommends standbys for each new component that has data folders, such as a newly imported compose project.
     /// </summary>
     public static IEnumerable<string> ForNewComponents(ClusterState state, IEnumerable<ComponentSpec> specs) =>
         !IsAdvised(state)

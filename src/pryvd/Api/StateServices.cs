@@ -7,7 +7,8 @@ using Pryvd.Membership;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Creates and registers the gRPC services that work on the replicated state, and the audit log for the local socket.
+/// Creates and registers the gRPC services that work on the replicated state. Also creates the audit log for calls on the local
+/// socket.
 /// </summary>
 internal sealed class StateServices
 {

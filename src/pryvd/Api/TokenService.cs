@@ -13,8 +13,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Creates, lists and revokes join tokens. The secret leaves the leader only once, in the reply; the cluster stores only its
-/// hash.
+/// Creates, lists and revokes join tokens. A token's secret is sent only once, in the leader's reply to the create request. The
+/// cluster stores only a hash of the secret.
 /// </summary>
 internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes) : Tokens.TokensBase
 {
@@ -77,7 +77,8 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
             Role = RoleOf(request).Word(),
             ExpiresMs = (session.Time.Now + LifetimeOf(request)).ToUnixTimeMilliseconds(),
 
-            // A token for one node leaves the field unset, so that older nodes can apply the command.
+            // If the token admits only one node, Count is left unset (0). Older nodes, which do not know this field, can then
+            // still apply the command.
             Count = request.Count == 1 ? 0 : request.Count,
         };
         await writes.CommitAsync(envelope, cancel);
@@ -91,7 +92,8 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     }
 
     /// <summary>
-    /// Builds the reply from the recorded token, so that a retry gets the role and expiry of the first attempt.
+    /// Builds the reply from the token as stored in the cluster. A retried request therefore gets the same role and expiry time
+    /// as the first attempt.
     /// </summary>
     private CreateTokenReply Reply(JoinToken token, ClusterSession session)
     {

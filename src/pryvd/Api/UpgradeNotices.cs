@@ -9,7 +9,7 @@ internal static class UpgradeNotices
 {
     private const int MaxListedNames = 10;
 
-    /// <summary>The features that each command version introduced, as the manual describes them.</summary>
+    /// <summary>The features that were added in each version of the replicated command set, named as in the manual.</summary>
     private static readonly (uint Since, string News)[] News =
     [
         (
@@ -61,8 +61,8 @@ internal static class UpgradeNotices
     }
 
     /// <summary>
-    /// Reports nodes that still run the old guard. An upgrade does not restart the guard, because the instances are its child
-    /// processes.
+    /// Reports nodes whose guard process still runs the previous pryvd version. An upgrade does not restart the guard, because
+    /// the instances are its child processes.
     /// </summary>
     private static IEnumerable<string> Guards(ClusterState state)
     {

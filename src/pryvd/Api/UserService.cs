@@ -87,7 +87,8 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
             );
         }
 
-        // Resolve the component before forwarding the request, so that the reply can contain full instance names.
+        // Determines the component name before forwarding the request to the leader, so that the reply can contain full instance
+        // names.
         request.Component = UserRequests.Add(host.RequireSession().Store.Read().State, request).Component;
         var reply = await writes.SendAsync<WriteReply>(
             request,

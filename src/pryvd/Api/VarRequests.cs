@@ -99,8 +99,8 @@ internal static class VarRequests
             throw Errors.Invalid(proxyError);
         }
 
-        // Validate the backup schedule fully on the API side. The replicated command checks only the syntax, because full
-        // validation depends on a library.
+        // Validates the backup schedule completely before the request goes to the leader. The replicated command checks only the
+        // schedule's syntax, because complete validation depends on an external library.
         return
             name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey)
             && CronSchedule.Validate(new ScheduleSpec(ExtraVar.Unquote(json), ScheduleSpec.Utc)) is { } error

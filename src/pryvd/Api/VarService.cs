@@ -65,7 +65,10 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
     }
 
-    /// <summary>Rolls back with an ordinary write, so that a leader of any version can handle it.</summary>
+    /// <summary>
+    /// Restores a previous value of a variable. The value is sent as an ordinary write, so that a leader of any pryvd version can
+    /// handle it.
+    /// </summary>
     public override async Task<RollbackVarReply> RollbackVar(RollbackVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
@@ -88,8 +91,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             Scope = name.Scope.ToString(),
             Key = name.Key,
             Json = await secrets.OpenAsync(previous, context),
-            // Stores the restored value as a secret if any later version of the variable was a secret. The history hides such
-            // values for the same reason.
+            // Stores the restored value as a secret if any later version of the variable was a secret, because the old value may
+            // be sensitive too. The variable's history masks such values for the same reason.
             Secret = previous.IsSecret || history.Any(item => item.Version > previous.Version && item.IsSecret),
             IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };
@@ -206,8 +209,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     }
 
     /// <summary>
-    /// Marks writes to existing secrets as secret before forwarding the request, because a leader running pryvd 0.3 does not
-    /// preserve the flag.
+    /// Marks each write to an existing secret as secret before the request goes to the leader. A leader that runs pryvd 0.3 would
+    /// otherwise store the new value as plain text.
     /// </summary>
     /// <returns>Notes for the user.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
@@ -290,8 +293,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     }
 
     /// <summary>
-    /// Resolves a node name or id. Also accepts the name of a future node that is commissioned or has variables. Rejects any
-    /// other name as a probable typo.
+    /// Resolves a node name or id. Also accepts the name of a node that has not joined yet, if that node was registered with
+    /// 'node commission' or already has variables. Any other name is rejected as a probable typo.
     /// </summary>
     private static string KnownNode(ClusterState state, string node)
     {

@@ -19,8 +19,8 @@ internal static class VarUses
     private const int MaxInstancesChecked = 3;
 
     /// <summary>
-    /// Caches the variable keys of each spec. The cache is keyed by reference, because a spec object is reused until the spec
-    /// changes.
+    /// Caches the names of the variables that each component spec references. The spec object itself is the cache key, because
+    /// the same object is reused until the spec changes.
     /// </summary>
     private static readonly ConditionalWeakTable<ComponentSpec, IReadOnlySet<string>> KeyCache = [];
 

@@ -6,9 +6,10 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// The starting point of a watch: either after a position that the reader supplies, or with all current records.
+/// The starting point of a watch. A watch either resumes after a position that the client supplies, or begins by sending all
+/// current records.
 /// </summary>
-/// <param name="IsFromNow">Whether the view's current records are sent first.</param>
+/// <param name="IsFromNow">Whether the watch begins by sending all records in the current state.</param>
 internal sealed record WatchStart(ReadView View, EventPosition Position, bool IsFromNow)
 {
     /// <summary>
@@ -29,7 +30,7 @@ internal sealed record WatchStart(ReadView View, EventPosition Position, bool Is
         return new WatchStart(view, position, IsFromNow: false);
     }
 
-    /// <summary>Starts after every write that was acknowledged before the call.</summary>
+    /// <summary>Returns a starting point whose state includes every write that was acknowledged before this call.</summary>
     private static async Task<WatchStart> NowAsync(ClusterSession session, ServerCallContext context)
     {
         await Reads.ConfirmAsync(session, context);

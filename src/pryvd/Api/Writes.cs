@@ -13,7 +13,8 @@ namespace Pryvd.Api;
 /// </summary>
 internal sealed class Writes(NodeHost host, LeaderCalls leader)
 {
-    // Leaves space in the command for the actor, the cause and the encryption overhead of each value.
+    // Maximum size of a request. It is lower than the size limit of a replicated command, because the command also contains the
+    // caller's identity, the cause and the encryption overhead of each value.
     public const int MaxRequestBytes = Limits.CommandBytes - (128 << 10);
 
     /// <summary>Forwards a validated request to the leader.</summary>
@@ -55,7 +56,8 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
                 fill(request, envelope);
                 envelope.Cause = RequestIds.PrefixWithRemoteCaller(envelope.Cause, actor);
 
-                // The continuation runs on the apply thread, so it must do no more than reply and write the audit entry.
+                // The code after this await runs on the thread that applies Raft log entries. It must not block that thread, so
+                // it only replies and writes the audit entry.
                 var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel));
                 return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
             },

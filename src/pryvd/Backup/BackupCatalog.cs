@@ -45,8 +45,8 @@ public sealed class BackupCatalog(Repository repository)
     }
 
     /// <summary>
-    /// Initializes the repository. Only <c>backup setup</c> does this, so that an unmounted disk is never mistaken for a new
-    /// repository.
+    /// Initializes the repository. Only the <c>backup setup</c> command calls this method. Automatic initialization would be
+    /// unsafe, because the empty mount point of an unmounted backup disk could be mistaken for a new repository.
     /// </summary>
     /// <exception cref="ResticException">The repository cannot be created.</exception>
     public Task InitAsync(CancellationToken cancel) =>
@@ -59,7 +59,8 @@ public sealed class BackupCatalog(Repository repository)
         await OpenAsync(cancel);
         await ForgetAsync([.. copies.Select(copy => copy.Id)], report, cancel);
 
-        // By default restic leaves up to 5% of unused data, which could be the data of an erased user.
+        // By default, restic's prune leaves up to 5% of unused data in the repository. Remove all unused data instead, because it
+        // could belong to a user who was erased.
         await new Restic(repository) { ReportWaiting = report }.QueryAsync(["prune", "--max-unused", "0"], cancel);
     }
 

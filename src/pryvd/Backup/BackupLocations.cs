@@ -9,12 +9,14 @@ public static class BackupLocations
     /// <summary>Name of the node-to-node stream that gives access to a backup folder on one node.</summary>
     public const string StoreStream = "store";
 
-    /// <summary>Path of the backup folder as seen through the stream.</summary>
+    /// <summary>The path of the backup folder in the SFTP connection through which other nodes reach the folder.</summary>
     public const string InsideStore = "/backups";
 
     /// <param name="to">A folder, NODE:FOLDER, or a restic repository string. A password in it may be masked.</param>
-    /// <param name="environment">The key and credentials. <see cref="Repository.LocationVariable"/> holds the location with its
-    /// password.</param>
+    /// <param name="environment">
+    /// Environment variables with the repository's key and credentials. <see cref="Repository.LocationVariable"/> holds the
+    /// location including its password.
+    /// </param>
     /// <param name="rate">Bandwidth limit in bytes per second, or 0 for none.</param>
     /// <param name="self">Name of this node, or null outside a cluster.</param>
     /// <param name="streamCommand">The command that connects to another node (<c>pryvd stream</c>), without arguments.</param>

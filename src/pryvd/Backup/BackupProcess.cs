@@ -132,8 +132,8 @@ public static class BackupProcess
         }
         finally
         {
-            // Updates the timestamps of changed files even after a failure. The backup may have been stored anyway, and the next
-            // backup would compare against it.
+            // Updates the timestamps of changed files even if the backup failed. Restic may have stored the backup despite the
+            // error. The next backup would then compare files against it and could miss changes.
             unseen.TouchChangedFiles();
         }
     }

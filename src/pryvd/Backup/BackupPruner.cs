@@ -1,8 +1,8 @@
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Applies the retention policy to this cluster's backups, separately for each instance, each user and the cluster state. Then
-/// prunes unreferenced chunks.
+/// Applies the retention policy to this cluster's backups. The backups of each instance, of each user and of the cluster state
+/// are treated separately. Afterwards, deletes the data that no remaining backup references.
 /// </summary>
 internal sealed class BackupPruner(Repository repository)
 {

@@ -8,15 +8,18 @@ internal sealed class BackupSeries
     private readonly IReadOnlyList<(string Age, int Count)> _rules;
 
     /// <summary>
-    /// The backups, oldest first. Entries without a stored backup are placeholders that only count towards the retention limits.
+    /// The backups, oldest first. An entry without a stored backup is a placeholder. A placeholder counts towards the retention
+    /// limits like a real backup, so it can make older backups expire.
     /// </summary>
     private List<(DateTimeOffset Time, StoredBackup? Copy)> _entries;
 
     /// <summary>Creates a series from existing backups.</summary>
     /// <param name="rules">The retention policy.</param>
     /// <param name="copies">The backups; at least one.</param>
-    /// <param name="successors">Times of backups in another series. Times after this series' newest backup count towards the
-    /// retention limits.</param>
+    /// <param name="successors">
+    /// The times of the backups in another series. Those that are later than this series' newest backup count towards this
+    /// series' retention limits, so that this series expires even without new backups.
+    /// </param>
     public BackupSeries(
         IReadOnlyList<(string Age, int Count)> rules,
         IEnumerable<StoredBackup> copies,
@@ -36,7 +39,7 @@ internal sealed class BackupSeries
     public required bool IsScheduled { get; init; }
 
     /// <summary>
-    /// Whether this series gets no new backups. Its backups then expire as new ones are added to another series.
+    /// Whether this series gets no new backups of its own. If so, its backups expire as new backups are added to another series.
     /// </summary>
     public required bool AgesWithOthers { get; init; }
 
@@ -52,16 +55,15 @@ internal sealed class BackupSeries
         }
     }
 
-    /// <summary>
-    /// Whether this series is final, meaning that future scheduled backups cannot cause any of its backups to expire.
-    /// </summary>
+    /// <summary>Whether future scheduled backups can no longer cause any backup in this series to expire.</summary>
     public bool IsSettled(DateTimeOffset now) =>
         _entries.TrueForAll(entry => entry.Copy is null) || (!IsScheduled && now >= _entries[^1].Time + MinAgeOfNewest);
 
     /// <summary>
-    /// Removes and returns the backups that no retention rule keeps. As in restic 0.16 and later, <c>daily=7</c> keeps the newest
-    /// backup from each of the last seven days that have backups. With fewer such days, the oldest backup is kept too. Backups
-    /// dated after <paramref name="now"/> are due to a wrong clock; they are kept and not counted.
+    /// Removes and returns the backups that no retention rule keeps. The rules work as in restic 0.16 and later. For example,
+    /// <c>daily=7</c> keeps the newest backup from each of the last seven days that have backups. If fewer than seven days have
+    /// backups, the oldest backup is kept too. A backup dated after <paramref name="now"/> was made with a wrong clock, so it is
+    /// kept but not counted.
     /// </summary>
     public List<StoredBackup> Thin(DateTimeOffset now)
     {
@@ -84,8 +86,8 @@ internal sealed class BackupSeries
             }
         }
 
-        // Delete the newest backup last, because it is the most useful. Placeholder entries could otherwise make it expire before
-        // older backups.
+        // Keeps the newest backup until all older backups have expired, because it is the most useful one. Without this rule,
+        // placeholder entries could make the newest backup expire first.
         var keepsNewest =
             now - Newest.Time < MinAgeOfNewest
             || (AgesWithOthers && _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any());
@@ -108,8 +110,9 @@ internal sealed class BackupSeries
     }
 
     /// <summary>
-    /// Returns the number of the hour, day, week, month or year that contains the time. Null for the rule <c>last</c>, which
-    /// counts every backup. Tick 0 is a Monday, so weeks are ISO weeks.
+    /// Returns the sequence number of the hour, day, week, month or year that contains the given time. Returns null for the
+    /// retention rule <c>last</c>, which counts every backup. Weeks start on Monday as in ISO 8601, because .NET's tick 0 is a
+    /// Monday.
     /// </summary>
     private static long? PeriodOf(string age, DateTimeOffset time) =>
         age switch

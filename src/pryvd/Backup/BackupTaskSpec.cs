@@ -4,9 +4,9 @@ using System.Text.Json.Serialization;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Describes the task of a separate backup process that runs restic. The guard starts the process, so the process survives a
-/// daemon restart. The task is passed in an environment variable, because it may contain a user name and command lines are
-/// visible to all local users.
+/// Describes the task for a separate backup process, which runs restic. The guard starts this process, so that it survives a
+/// daemon restart. The task is passed in an environment variable instead of on the command line. It may contain a user name, and
+/// command lines are visible to all local users.
 /// </summary>
 public sealed partial record BackupTaskSpec
 {
@@ -25,8 +25,8 @@ public sealed partial record BackupTaskSpec
     public const string Prune = "tidy";
 
     /// <summary>
-    /// Task that deletes all backups of the user in <see cref="Subject"/>. Also reports when the backups of the instances in
-    /// <see cref="Paths"/> expire.
+    /// The task that deletes all backups of the user in <see cref="Subject"/>. The user's data may also be in backups of the
+    /// instances in <see cref="Paths"/>, so the task reports when those backups expire.
     /// </summary>
     public const string Forget = "forget";
 
@@ -43,7 +43,10 @@ public sealed partial record BackupTaskSpec
     /// <summary>The paths to back up, relative to the working directory of the process.</summary>
     public IReadOnlyList<string> Paths { get; init; } = [];
 
-    /// <summary>Where a point-in-time snapshot of the folder may be created. Empty if nothing writes to the folder.</summary>
+    /// <summary>
+    /// The temporary folder in which a point-in-time snapshot of the data may be created. Empty if no snapshot is needed because
+    /// nothing writes to the data.
+    /// </summary>
     public string Beside { get; init; } = "";
 
     /// <summary>Path of the file that stores <see cref="Snapshots.LastBackupRecord"/>.</summary>

@@ -26,8 +26,10 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
 
     /// <param name="folder">The directory to which the task's paths are relative.</param>
-    /// <param name="parentId">Id of a parent backup against which files are compared by inode, size and mtime. If null, the
-    /// folder's last backup is the parent and ctime is compared too.</param>
+    /// <param name="parentId">
+    /// Id of an earlier backup (restic's "parent"). Files with the same inode, size and mtime as in that backup are not read
+    /// again. If null, the folder's last backup is used, and ctime is compared too.
+    /// </param>
     /// <exception cref="ResticException">No complete backup was stored.</exception>
     public async Task<SavedResult> RunAsync(BackupTaskSpec task, string folder, string? parentId, CancellationToken cancel)
     {
@@ -39,8 +41,9 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         var (time, parentOptions) = (Restic.FormatTime(Now()), await ParentOptionsAsync(parentId, cancel));
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
-            // Stores an incomplete backup under a separate name, so that it never replaces a complete backup or is mistaken for
-            // one. An incomplete backup is still stored, because it may be all that a failing disk can deliver.
+            // Some files could not be read. Back up the remaining files anyway, because they may be all that a failing disk can
+            // still deliver. The incomplete backup gets a separate name, so that it never replaces a complete backup or is
+            // mistaken for one.
             var last = await ForgetAbortedAsync(task, time);
             report("some files cannot be read; backing up all other files");
             var all = await SaveAsync(
@@ -119,7 +122,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     }
 
     /// <summary>
-    /// Returns restic's options for the parent backup. If the parent has been deleted, all files are read again.
+    /// Returns the restic options that select the earlier backup (the "parent") against which files are compared. If that backup
+    /// has been deleted, all files are read again.
     /// </summary>
     private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel)
     {

@@ -6,7 +6,10 @@ namespace Pryvd.Backup;
 /// <summary>Reads the kernel's I/O counters of a process, which cover files, pipes and sockets.</summary>
 internal sealed class ProcessTraffic(int process)
 {
-    /// <summary>Less I/O than this counts as idle, because a stalled restic still writes its progress output.</summary>
+    /// <summary>
+    /// A process that transfers fewer bytes than this counts as idle. The threshold is not zero, because restic keeps writing
+    /// progress output even when it has stalled.
+    /// </summary>
     private const long MinProgressBytes = 1 << 20;
 
     private long _lastBytes;

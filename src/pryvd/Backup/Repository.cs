@@ -15,8 +15,8 @@ public sealed record Repository(string Location, IReadOnlyDictionary<string, str
     public const string NameVariable = "PRYVD_BACKUP_PLACE";
 
     /// <summary>
-    /// Whether restic inherits this process's environment. False for the cluster's repository. The CLI then behaves like the
-    /// nodes, which do not have the keys and proxy settings from an operator's shell.
+    /// Whether restic inherits this process's environment. False for the cluster's own repository. The CLI then accesses the
+    /// repository in the same way as the nodes do, without the keys and proxy settings from the operator's shell.
     /// </summary>
     public bool InheritsEnvironment { get; init; }
 }

@@ -25,12 +25,15 @@ internal sealed class Restic(Repository repository)
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Maximum wait for another process's exclusive repository lock, such as during a prune. Running processes renew their locks.
-    /// After 30 minutes without renewal, restic treats any lock as stale, even a lock from another machine.
+    /// Maximum time to wait while another process holds an exclusive lock on the repository, for example during a prune. The time
+    /// is long enough for an abandoned lock to become stale. A running process renews its lock, and restic treats any lock as
+    /// stale after 30 minutes without renewal, even a lock from another machine.
     /// </summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 
-    /// <summary>The only inherited environment variables. Restic needs them to find programs and folders.</summary>
+    /// <summary>
+    /// The only environment variables that restic inherits from this process. Restic needs them to find programs and folders.
+    /// </summary>
     private static readonly string[] InheritedVariables = ["PATH", "HOME", "USER", "TMPDIR", "XDG_CACHE_HOME", "DOTNET_ROOT"];
 
     /// <summary>
@@ -75,7 +78,8 @@ internal sealed class Restic(Repository repository)
             }
             catch (ResticException readOnly) when (readOnly.IsReadOnly && OnlyReads(arguments))
             {
-                // Retry without a lock. The lock only protects against deletions, which are impossible in a read-only repository.
+                // The repository is read-only, so restic cannot create its lock file. Retry without a lock. This is safe because
+                // the lock protects only against deletions, which are impossible in a read-only repository.
                 arguments = [.. arguments, "--no-lock"];
             }
             catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(started) < LockTimeout)
@@ -114,7 +118,8 @@ internal sealed class Restic(Repository repository)
                 AppendError(errors, line);
                 isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticOutput.IsDeletionRefused(line);
 
-                // Stop early, because restic would retry the write for 15 minutes.
+                // Stop restic as soon as it reports that the repository is read-only. Otherwise it would retry the failed write
+                // for 15 minutes.
                 isReadOnly |= ResticOutput.IsReadOnly(line);
                 isUnreadable |= AbortsOnUnreadable && ResticOutput.IsUnreadableFile(line);
                 if (isReadOnly || isUnreadable)
@@ -249,7 +254,7 @@ internal sealed class Restic(Repository repository)
         }
         catch (IOException)
         {
-            // Restic has already exited and reports the reason itself.
+            // Restic has already exited. Its own output explains why, so this error can be ignored.
         }
     }
 

@@ -38,7 +38,7 @@ internal static partial class ResticOutput
 
     private const string NotFoundText = "no such file or directory";
 
-    /// <summary>Replaces the bytes of a file name that are not valid UTF-8.</summary>
+    /// <summary>The character that stands in for any bytes of a file name that are not valid UTF-8.</summary>
     private const char ReplacementCharacter = '\uFFFD';
 
     private static readonly (string Said, Func<string, string> Meaning)[] KnownErrors =
@@ -185,8 +185,9 @@ internal static partial class ResticOutput
     }
 
     /// <summary>
-    /// Whether the error is about a file that was deleted during the backup. Such errors are harmless. Up to version 0.17.0,
-    /// restic prints the errno, or nothing for a folder. From 0.17.1, it prints the error text.
+    /// Whether the error is about a file that was deleted during the backup. Such errors are harmless. Their format depends on
+    /// the restic version. Up to 0.17.0, restic prints the errno value, or no detail at all for a folder. From 0.17.1, it prints
+    /// the error text.
     /// </summary>
     private static bool IsVanished(string line) =>
         Message(line, "error") is { } message

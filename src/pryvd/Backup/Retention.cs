@@ -2,12 +2,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>Decides which backups are deleted, and predicts when. Both use <see cref="BackupSeries.Thin"/>.</summary>
+/// <summary>
+/// Decides which backups to delete, and predicts when the remaining backups will be deleted. Both computations use
+/// <see cref="BackupSeries.Thin"/>.
+/// </summary>
 public static class Retention
 {
     /// <summary>
-    /// Limit for the expiry simulation: about eleven years of hourly backups. Backups that are retained longer get no expiry
-    /// date.
+    /// Maximum number of future backups that are simulated to predict expiry dates. This covers about eleven years of hourly
+    /// backups. A backup that is retained longer gets no expiry date.
     /// </summary>
     private const int MaxSimulatedBackups = 100_000;
 
@@ -72,8 +75,9 @@ public static class Retention
             var status = subjects.StatusOf(group.Key.Subject);
             var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
-            // If an instance or user gets no new backups, its old backups would never expire. Newer backups of another series
-            // therefore count towards its retention limits.
+            // The retention rules delete old backups only as new ones are added. If an instance or user gets no new backups, its
+            // old backups would therefore never expire. To prevent this, newer backups from another series are counted in their
+            // place.
             IEnumerable<DateTimeOffset> successors = [];
             if (isRemoved)
             {

@@ -64,9 +64,9 @@ public sealed record StoredBackup(
     public string ShortId => Id[..Math.Min(8, Id.Length)];
 
     /// <summary>
-    /// Returns the value for restic's host field, which restic uses to find the parent backup. For a user's backup, the name is
-    /// replaced by an HMAC under the backup key, because restic's command line is visible to all local users. The real name is
-    /// stored in the encrypted backup path.
+    /// Returns the value for restic's host field, which restic uses to find the previous backup of the same data. The value
+    /// appears on restic's command line, which all local users can see. A user's name is therefore replaced by its HMAC, computed
+    /// with the backup key. The real name is stored in the backup's path, which is encrypted.
     /// </summary>
     public static string HostOf(string subject, string key) =>
         !IsUser(subject)

@@ -6,9 +6,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Forces the next backup to re-read files whose changes restic could miss. Restic detects changes by timestamp, but a write may
-/// leave the timestamps unchanged: in a memory-mapped file, or within the same clock tick. This class flushes the disk before the
-/// backup, and afterwards updates the ctime of every file changed since the flush.
+/// Forces the next backup to re-read files whose changes restic could miss. Restic detects changes by timestamp. However, a write
+/// to a memory-mapped file, or a second write within the same clock tick, may leave the timestamps unchanged. This class flushes
+/// the disk before the backup. After the backup, it updates the ctime of every file that has changed since the flush.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class UnseenWrites

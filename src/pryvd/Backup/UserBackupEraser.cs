@@ -9,8 +9,10 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
     /// <summary>Separates the fields of the one-line result.</summary>
     public const char Separator = ';';
 
-    /// <returns>The number of deleted backups, followed for each instance by the expiry of its backups in Unix milliseconds (0 if
-    /// unknown) and their count.</returns>
+    /// <returns>
+    /// One line of text. It starts with the number of deleted backups. For each instance, it then gives the time at which the
+    /// instance's backups expire (in Unix milliseconds, or 0 if unknown) and the number of these backups.
+    /// </returns>
     /// <exception cref="ResticException">Some backups may still exist.</exception>
     public async Task<string> RunAsync(BackupTaskSpec task, DateTimeOffset now, CancellationToken cancel)
     {

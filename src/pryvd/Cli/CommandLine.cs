@@ -25,7 +25,9 @@ public static class CommandLine
     }
 
     /// <summary>Runs a command with the given streams.</summary>
-    /// <param name="entryPoints">Null for the client-only build, on platforms that cannot run a daemon.</param>
+    /// <param name="entryPoints">
+    /// The functions that run the daemon and the guard. Null in the client-only build, for platforms that cannot run a daemon.
+    /// </param>
     public static async Task<int> Run(
         IReadOnlyList<string> args,
         Terminal terminal,

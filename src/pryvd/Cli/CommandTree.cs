@@ -93,8 +93,8 @@ internal static class CommandTree
     ];
 
     /// <summary>
-    /// Creates the command tree. If the first word names a top-level command, creates only that branch, so that the daemon starts
-    /// without building unused verbs.
+    /// Creates the command tree. If the first argument names a top-level command, only that command is created. The daemon then
+    /// starts without building commands that it never uses.
     /// </summary>
     /// <param name="first">The first word of the command line.</param>
     public static RootCommand Create(Terminal terminal, DaemonEntryPoints? entryPoints, string? first = null)

@@ -5,8 +5,8 @@ using Pryvd.Membership;
 namespace Pryvd.Cli;
 
 /// <summary>
-/// Daemon-side entry points that the CLI calls without depending on their code. The composition root supplies them on platforms
-/// that can run a daemon.
+/// The functions through which the CLI starts daemon code without depending on that code. The program's startup code supplies
+/// them on platforms that can run a daemon.
 /// </summary>
 /// <param name="Run">Runs the daemon until the token is cancelled, and returns the exit code. The function argument reloads the
 /// configuration.</param>

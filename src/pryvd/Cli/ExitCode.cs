@@ -13,7 +13,7 @@ internal static class ExitCode
     /// <summary>128 + SIGINT, the conventional exit code of an interrupted command.</summary>
     public const int Interrupted = 130;
 
-    /// <summary>The descriptions shown in the help and the manual.</summary>
+    /// <summary>The description of each exit code, as shown in the help and the manual.</summary>
     public static readonly IReadOnlyList<(string Code, string Meaning)> Meanings =
     [
         ($"{Done}", "done"),

@@ -93,9 +93,9 @@ public sealed record Terminal
         };
     }
 
-    // Opens redirected standard output. A pipe gets a FileStream, because the console stream hides a broken pipe, so a watch
-    // piped into `head` would never end. A regular file gets the console stream, because a FileStream would overwrite what other
-    // processes append.
+    // Opens redirected standard output. A pipe is opened as a FileStream, because the console stream ignores a broken pipe and a
+    // watch piped into `head` would never end. A regular file uses the console stream, because a FileStream would overwrite data
+    // that other processes append.
     private static Stream Piped()
     {
         if (OperatingSystem.IsWindows())

@@ -4,7 +4,9 @@ using System.Text;
 
 namespace Pryvd.Cli;
 
-/// <summary>Makes the Windows console behave like a Unix terminal. Until an instance is disposed, input is in raw mode.</summary>
+/// <summary>
+/// Makes the Windows console behave like a Unix terminal. Input stays in raw mode until this object is disposed.
+/// </summary>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsConsole : IDisposable
 {

@@ -7,7 +7,7 @@ namespace Pryvd.Commands;
 
 /// <summary>
 /// Admits a node that presents a join token. A retry with the same node key gets the same reply and changes nothing. Once the
-/// token has reached its node limit, other keys are rejected.
+/// token has admitted its maximum number of nodes, nodes with other keys are rejected.
 /// </summary>
 internal static class AdmitCommand
 {

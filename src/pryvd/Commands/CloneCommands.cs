@@ -4,7 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Applies the change that a job makes to its clone. Only a job creates a clone, because only a job brings its data.
+/// Creates, updates or deletes a clone of a component on behalf of a job. Only a job can create a clone, because the job also
+/// copies the clone's data.
 /// </summary>
 internal static class CloneCommands
 {

@@ -86,8 +86,8 @@ internal static class ClusterCommands
         Deletions.CancelExpiries(transaction);
         foreach (var lost in command.LostNodes.Distinct(StringComparer.Ordinal))
         {
-            // Skips unknown nodes. The node from which the cluster is recovered may never have received the log entries that
-            // added them.
+            // Skip lost nodes that are not in the cluster state. The node from which the cluster is recovered may never have
+            // received the log entries that added them.
             if (transaction.State.Nodes.Find(lost) is { } node && NodeLifecycle.Allows(node.State, NodeState.Unreachable))
             {
                 transaction.Change(node, node.WithState(NodeState.Unreachable), "node.state");
@@ -121,7 +121,7 @@ internal static class ClusterCommands
         return Reply.Ok();
     }
 
-    /// <summary>Sets the cluster time back. The event that this emits already carries the new time.</summary>
+    /// <summary>Sets the cluster time back. The event that records this change is timestamped with the new time.</summary>
     public static CommandReply Apply(StateTransaction transaction, SetTimeBack command)
     {
         var (cluster, before) = (transaction.State.Cluster!, transaction.TimeMs);

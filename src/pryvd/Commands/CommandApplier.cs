@@ -8,7 +8,7 @@ using Case = Pryv.Internal.V1.CommandEnvelope.CommandOneofCase;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Applies one command to the records. The same command on the same records gives the same outcome on every node.
+/// Applies one command to the cluster state. The same command on the same state gives the same result on every node.
 /// </summary>
 /// <param name="replyRetention">Number of log entries for which replies are retained. It must be the same on all nodes; only tests
 /// change it.</param>
@@ -48,8 +48,9 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
         if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
-            // From command set version 4 on, a command that is not applied leaves the cluster time unchanged. Advancing the time
-            // without adjusting the expiry times would make deleted components expire too early.
+            // From command set version 4 on, a command that is not applied leaves the cluster time unchanged. Otherwise the time
+            // would advance while the expiry times of deleted components stay the same, and their data would be deleted too
+            // early.
             return Unchanged(
                 before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
                 command.Index,
@@ -152,8 +153,9 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     }
 
     /// <summary>
-    /// Runs the command handler and converts an exception caused by a bug into a rejection. Otherwise the exception would stop
-    /// every node, again after each restart. Errors from reading a row are not caught, because they are specific to this node.
+    /// Runs the command handler, and rejects the command if a bug throws an exception. An uncaught exception would stop every
+    /// node, and would do so again after each restart. Errors from reading the local database are not caught, because they affect
+    /// only this node.
     /// </summary>
     private static CommandReply TryDispatch(
         StateTransaction transaction,
@@ -230,8 +232,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         };
 
     /// <summary>
-    /// Returns the actor of the command. If the previous command had the same actor, its object is reused to save memory, because
-    /// every variable and event references an actor.
+    /// Returns the actor (the account or node that issued the command). If the previous command had the same actor, that object
+    /// is reused. This saves memory, because every variable and event references an actor.
     /// </summary>
     private static Actor ActorOf(CommandEnvelope envelope, Actor last)
     {
@@ -253,8 +255,10 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
 }
 
 /// <summary>The result of a command: its reply, the new state, and the rows that changed, events included.</summary>
-/// <param name="Changes">Valid until the next command is applied.</param>
-/// <param name="Remembered">The request whose reply is stored with the changes.</param>
+/// <param name="Changes">The database rows that the command changed. Valid only until the next command is applied.</param>
+/// <param name="Remembered">
+/// The id of the request whose reply is stored together with the changed rows, so that a retry can be recognized.
+/// </param>
 /// <param name="Fault">The internal error (a bug) that caused the command to be rejected, if any.</param>
 public readonly record struct Outcome(
     CommandReply Reply,

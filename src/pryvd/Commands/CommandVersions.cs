@@ -16,24 +16,24 @@ public static class CommandVersions
     public const uint Known = Fifth;
 
     /// <summary>
-    /// The command set version of a new cluster, which lets nodes of the first release join. The cluster's version is raised when
-    /// a command first requires a higher version.
+    /// The command set version with which a new cluster starts, so that nodes of the first release can join. The cluster's
+    /// version is raised when a command first requires a higher version.
     /// </summary>
     public const uint First = 1;
 
     /// <summary>
-    /// The command set version that adds everything that release 0.1 does not support. Until 0.6: all code that checks whether
-    /// the cluster or a node supports this version.
+    /// The command set version that adds everything that release 0.1 does not support. Until 0.6: the code that checks whether
+    /// the cluster or a node supports this version is needed only for upgrades.
     /// </summary>
     public const uint Second = 2;
 
-    /// <summary>Adds everything that 0.2 does not support.</summary>
+    /// <summary>The command set version that adds everything that release 0.2 does not support.</summary>
     public const uint Third = 3;
 
-    /// <summary>Adds everything that 0.3 does not support.</summary>
+    /// <summary>The command set version that adds everything that release 0.3 does not support.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds everything that 0.4 does not support.</summary>
+    /// <summary>The command set version that adds everything that release 0.4 does not support.</summary>
     public const uint Fifth = 5;
 
     /// <summary>
@@ -62,8 +62,8 @@ public static class CommandVersions
     public const uint MinCompatible = Third;
 
     /// <summary>
-    /// Returns the command set version that enables all features of the command. For example, from that version on, putting a
-    /// component retains earlier versions for automatic rollback, and removing a user leaves a tombstone.
+    /// Returns the command set version that enables all optional features of the command. For example, only a newer version
+    /// retains a component's earlier specs for automatic rollback, or leaves a tombstone when a user is removed.
     /// </summary>
     public static uint PreferredBy(CommandEnvelope command) =>
         command.CommandCase is Case.PutComponent or Case.RemoveUsers
@@ -73,7 +73,7 @@ public static class CommandVersions
             : RequiredBy(command);
 
     /// <summary>
-    /// Whether the command changes a standby or removes an instance. From command set version 5 on, these decisions also record
+    /// Whether the command changes a standby or removes an instance. From command set version 5 on, such a command also records
     /// which copies of the instance's data exist.
     /// </summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
@@ -84,10 +84,12 @@ public static class CommandVersions
         state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
 
     /// <summary>
-    /// Checks that all nodes support a command before the leader appends it to the log. A node would stop applying the log at an
-    /// unsupported command or version increase.
+    /// Checks that all nodes support a command before the leader appends it to the log. A node stops applying the log when it
+    /// reaches a command, or a new cluster version, that it does not support.
     /// </summary>
-    /// <param name="raise">The version to raise the cluster to first, or 0.</param>
+    /// <param name="raise">
+    /// The command set version to which the cluster must be raised before the command is proposed, or 0 if none.
+    /// </param>
     /// <returns>The rejection, or null if the command may be written.</returns>
     public static CommandReply? CheckBeforePropose(ClusterState state, CommandEnvelope command, out uint raise)
     {

@@ -12,7 +12,7 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class ComponentCommands
 {
-    /// <param name="isForJob">Whether a job writes its clone.</param>
+    /// <param name="isForJob">True if a job makes this change to a clone that the job manages.</param>
     public static CommandReply Apply(StateTransaction transaction, PutComponent command, bool isForJob = false)
     {
         if (command.Writes.Count is 0 or > Limits.WritesInCommand || HasRepeatedName(command))
@@ -65,7 +65,8 @@ internal static class ComponentCommands
         {
             if (command.Stopped && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
             {
-                // Record that this version has run, so that a later update of the stopped component can roll back to it.
+                // Record that this component version has run. If the component is updated while it is stopped, the update can
+                // then be rolled back to this version.
                 transaction.MarkAsRun(component);
             }
 
@@ -203,8 +204,8 @@ internal static class ComponentCommands
     }
 
     /// <summary>
-    /// A single-process component and a component with parts store their data at different paths in the home, so switching
-    /// between them would orphan the data.
+    /// Whether the change switches between a single-process component and a component with parts. The two kinds use different
+    /// paths in the instance's data folder, so the existing data would no longer be found.
     /// </summary>
     private static bool WouldOrphanData(StateTransaction transaction, ComponentSpec old, ComponentSpec spec) =>
         (old.Parts.Count > 0) != (spec.Parts.Count > 0)
@@ -277,7 +278,7 @@ internal static class ComponentCommands
         long released = 0;
         if (spec.Hooks.ContainsKey(HookNames.Release))
         {
-            // The data of a new clone has already been through the hook.
+            // A new clone skips the 'release' hook, because the hook has already run on the data that the clone is copied from.
             var isNewClone = old is null && spec.Cloned is not null;
             released = isRollback || keepsRunning || isNewClone ? item.RunVersion : old?.Released ?? 0;
         }

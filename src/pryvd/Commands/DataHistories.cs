@@ -12,12 +12,12 @@ namespace Pryvd.Commands;
 /// </summary>
 public static class DataHistories
 {
-    /// <summary>Whether all nodes support the decisions that record a data history.</summary>
+    /// <summary>Whether all nodes run a release that can record the history of an instance's data.</summary>
     public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>
-    /// Builds the decision that records that an operator replaced the instance's data. The new data counts as a separate data set
-    /// (lineage).
+    /// Builds the decision that records that an operator replaced the instance's data. The new data is treated as unrelated to
+    /// earlier copies, so it starts a new lineage.
     /// </summary>
     public static Decision Replacement(ClusterState state, Assignment assignment, string reason) =>
         new()
@@ -52,8 +52,8 @@ public static class DataHistories
             return history.WithoutPreviousStandby() with { StandbyTerm = history.PreviousStandbyTerm };
         }
 
-        // Records the old standby as the fallback. If an earlier change of standby is still unfinished, the old standby is
-        // incomplete, so the existing fallback is kept instead.
+        // Remember the old standby node as a fallback until the new standby is complete. If an earlier change of the standby node
+        // is still unfinished, the old standby is itself incomplete, so keep the existing fallback.
         if (history.PreviousStandby is null && LostHome.StandbyNodeOf(transaction.State, old) is { } previous)
         {
             history = history with { PreviousStandby = previous.Id, PreviousStandbyTerm = history.StandbyTerm };
@@ -66,7 +66,8 @@ public static class DataHistories
     }
 
     /// <summary>
-    /// Returns the data history after the instance's home has moved. A standby on the target node is removed from the history.
+    /// Returns the data history after the instance's data folder has moved to another node. If that node held a standby, the
+    /// standby is removed from the history.
     /// </summary>
     internal static DataHistory AfterMove(Assignment old, NodeId target)
     {
@@ -78,7 +79,9 @@ public static class DataHistories
         return target == old.History.PreviousStandby ? old.History.WithoutPreviousStandby() : old.History;
     }
 
-    /// <summary>Adds the history and the standby to the record of a removed instance.</summary>
+    /// <summary>
+    /// Copies the data history and the standby node into the record that the cluster keeps of a removed instance's data.
+    /// </summary>
     internal static OrphanedHome Remember(StateTransaction transaction, Assignment old, OrphanedHome orphaned)
     {
         if (!AreRecorded(transaction))
@@ -86,8 +89,8 @@ public static class DataHistories
             return orphaned;
         }
 
-        // Reverts an unfinished change of the standby node, because a standby is no longer refreshed after its instance is
-        // removed.
+        // If the standby was being moved to another node, record the previous standby node. The new standby will never be
+        // completed, because standbys are not refreshed after their instance is removed.
         var previous = old.History.PreviousStandby is { } id ? transaction.State.Nodes.Find(id) : null;
         var standbyNode = previous is { IsRemoved: false } ? previous.Id : old.Standby;
         var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby() with
@@ -97,7 +100,9 @@ public static class DataHistories
         return orphaned with { Standby = standbyNode, History = history };
     }
 
-    /// <summary>Restores the data history and the standby node of a previously removed instance that is placed again.</summary>
+    /// <summary>
+    /// Restores the data history and the standby node of a removed instance when the instance is assigned to a node again.
+    /// </summary>
     internal static Assignment Resume(StateTransaction transaction, Assignment placed)
     {
         var state = transaction.State;
@@ -126,8 +131,8 @@ public static class DataHistories
             resumed = resumed with { Standby = null, History = resumed.History.WithoutStandby() };
         }
 
-        // If any copy of the instance's data survives, marks the data folder as already created, whichever node is chosen. A
-        // missing or outdated folder is then reported as lost data instead of being recreated empty.
+        // If any copy of the instance's data survives, record that the instance already has a data folder, whichever node it is
+        // assigned to. A missing or outdated folder is then reported as lost data instead of being recreated empty.
         return CopyPolicy.HasSurvivingCopy(state, orphaned)
             ? resumed with
             {

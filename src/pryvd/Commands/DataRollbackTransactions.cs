@@ -43,8 +43,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Records that the instance's data was restored for a rollback. The assignment's change index stays the same, because other
-    /// decisions in the same job step refer to that index.
+    /// Records that the instance's data was restored for a rollback. The log index of the assignment's last change is not
+    /// updated, because other decisions in the same job step are validated against that index.
     /// </summary>
     public static string? RecordReturn(StateTransaction transaction, Component component, Assignment old)
     {
@@ -61,8 +61,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Returns the rollback state of an instance after a job has moved it. The state changes only for a failover, whose decision
-    /// includes the standby's snapshot time.
+    /// Returns the data rollback state of an instance after a job has moved it to another node. Only a failover changes this
+    /// state. A failover is recognized by the standby's snapshot time in the decision.
     /// </summary>
     public static RollbackData AfterMove(StateTransaction transaction, Decision decision, Component component, Assignment old) =>
         decision.CopyMomentMs == 0
@@ -102,16 +102,16 @@ internal static class DataRollbackTransactions
 
         RollbackData Marked(RollbackData data, long dataVersion, long replacedMs)
         {
-            // An automatic rollback needs no data restore if the target version runs the same program and only the checks have
-            // failed.
+            // An automatic rollback needs no data restore if the target version runs the same program, so that the update only
+            // failed its health checks.
             var isSameProgram = isAutomatic && DataRollbacks.RunsSame(state, dataVersion, target.Spec);
             if (isSameProgram || !DataRollbacks.IsNewerThan(state, target, dataVersion, data.Copy))
             {
                 return data;
             }
 
-            // A pre-update snapshot that was already restored belongs to an earlier update and is not reused. An automatic
-            // rollback also never overwrites data that an operator replaced after the snapshot was taken.
+            // A pre-update snapshot cannot be used if it was already restored once, because it then belongs to an earlier update.
+            // An automatic rollback also cannot use the snapshot if an operator replaced the data after it was taken.
             var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.SnapshotTimeMs);
             return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
@@ -129,7 +129,8 @@ internal static class DataRollbackTransactions
                 .ToList()
         )
         {
-            // An instance with an older version must still be updated before it starts.
+            // An instance that is not yet on the current component version stays blocked, because it must be updated before it
+            // starts.
             var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;
             var data = assignment.Rollback with { DataVersion = dataVersion, ReturnTo = 0 };
             transaction.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
@@ -137,8 +138,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Re-evaluates whether an instance that is already on the current component version may start. No later update would perform
-    /// this check.
+    /// Decides again whether an instance that is already on the current component version may start on its data. This is normally
+    /// decided when the instance is updated, but no further update will follow.
     /// </summary>
     private static RollbackData Settled(
         StateTransaction transaction,

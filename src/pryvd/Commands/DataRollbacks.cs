@@ -10,8 +10,8 @@ namespace Pryvd.Commands;
 public static class DataRollbacks
 {
     /// <summary>
-    /// Whether pre-update copies are recorded in the cluster state. Until 0.6: a cluster with 0.4 nodes copies the data while the
-    /// instance runs, and records nothing.
+    /// Whether the data copies taken before an update are recorded in the cluster state. Until 0.6: a cluster with nodes of
+    /// release 0.4 copies the data while the instance runs, and records nothing.
     /// </summary>
     public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
 
@@ -30,7 +30,9 @@ public static class DataRollbacks
         return Admit(state, component, assignment.Rollback with { DataVersion = DataVersionOf(assignment) });
     }
 
-    /// <summary>Returns the rollback state of a previously removed instance that is placed again on its old data.</summary>
+    /// <summary>
+    /// Returns the data rollback state of a removed instance that is assigned to a node again and reuses its old data.
+    /// </summary>
     public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData previous)
     {
         if (previous.DataVersion == 0 || !Standbys.AreSupported(component.Spec))
@@ -56,14 +58,15 @@ public static class DataRollbacks
             return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
         }
 
-        // The standby holds the snapshot from before the update, so the new version has not written to this data. The standby now
-        // becomes the instance's data folder.
+        // The standby, which now becomes the instance's data folder, holds the snapshot from before the update. The new component
+        // version has therefore not written to this data.
         var needsCheck = data.BlocksStart || (component.Update.IsTrial && copy.ReturnedMs == 0);
         return needsCheck ? new RollbackData(copy.DataVersion, null, 0) : RollbackData.None;
     }
 
     /// <summary>
-    /// Whether the data is newer than the target version, so that the pre-update copy must be restored before that version runs.
+    /// Whether a component version newer than the rollback target has used the data. If so, the pre-update copy must be restored
+    /// before the target version runs.
     /// </summary>
     public static bool IsNewerThan(ClusterState state, ComponentVersion target, long dataVersion, PreUpdateCopy? copy) =>
         (copy is { ReturnedMs: 0 } && copy.FirstVersion > target.Version)
@@ -122,8 +125,8 @@ public static class DataRollbacks
             return data with { DataVersion = 0 };
         }
 
-        // Reuses the existing pre-update snapshot if the previous update never ran successfully, because a rollback would undo
-        // both updates.
+        // Reuse the existing pre-update snapshot if the previous update never ran successfully. A rollback would undo both the
+        // previous update and this one.
         if (
             data.Copy is { ReturnedMs: 0 } copy
             && copy.LastRunVersion == data.DataVersion

@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Tracks which followers have every write that their primary acknowledged. This is replicated, because it determines which
-/// follower may be promoted after a cluster-wide power failure.
+/// Tracks which follower replicas have every write that their primary acknowledged. This information is stored in the Raft log,
+/// because it determines which follower may be promoted after a cluster-wide power failure.
 /// </summary>
 internal static partial class DecideCommand
 {
@@ -48,8 +48,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Records whether a follower is in sync. The assignment's change index stays the same, because the follower's node does not
-    /// need to act.
+    /// Records whether a follower replica is in sync with its primary. The log index of the assignment's last change is not
+    /// updated, because the follower's node does not need to act.
     /// </summary>
     private static void SetInSync(StateTransaction transaction, Assignment old, Decision decision, bool isInSync)
     {

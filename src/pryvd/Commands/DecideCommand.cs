@@ -10,9 +10,9 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Applies the leader's decisions. Each decision is validated separately and is rejected if its records have changed since
-/// planning. The reply lists the positions of rejected decisions; the others are applied. Each decision is recorded as an event
-/// with its reason.
+/// Applies the leader's decisions about instances. Each decision is validated separately, and is rejected if the state that it
+/// was based on has changed. The reply lists the indexes of the rejected decisions. All other decisions are applied, and each is
+/// recorded as an event with its reason.
 /// </summary>
 internal static partial class DecideCommand
 {
@@ -55,7 +55,7 @@ internal static partial class DecideCommand
         return reply;
     }
 
-    /// <summary>Applies a decision made by a job. Only jobs can transfer a home to another node.</summary>
+    /// <summary>Applies a decision made by a job. Only jobs can transfer an instance's data folder to another node.</summary>
     public static string? ApplyForJob(StateTransaction transaction, Decision decision, long job) =>
         Apply(transaction, decision, job);
 
@@ -67,8 +67,9 @@ internal static partial class DecideCommand
         var component = transaction.State.Running.Components.GetValueOrDefault(decision.Component);
         var old = transaction.State.Running.Assignments.Find(instance);
 
-        // Skip the staleness check if a job records a data replacement right after another decision on the same instance. The
-        // earlier decision has already passed the check.
+        // A decision is normally rejected if its instance has changed since the decision was made. Skip this check if a job
+        // records a data replacement right after its own decision on the same instance, because that decision has already passed
+        // the check.
         var followsOwnChange = job > 0 && decision.Action == JobDecision.Replace && old?.Changed == transaction.Index;
         if (!followsOwnChange && CheckNotStale(decision, component, old) is { } stale)
         {
@@ -209,7 +210,7 @@ internal static partial class DecideCommand
             placed = placed with { Wanted = false };
         }
 
-        // Removes the old status, which belongs to a previous generation of the assignment.
+        // Remove the instance's reported status, because it refers to the previous assignment.
         transaction.RemoveStatus(instance);
         transaction.Remove(Tables.OrphanedHomes, transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance));
         transaction.Change(old, placed, "instance.placed");
@@ -245,8 +246,9 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns the cluster's record of the instance's data folder on the target node, including a folder left by a removed
-    /// instance. The record prevents a re-added instance from silently starting on outdated data.
+    /// Returns what the cluster has recorded about the instance's data folder on the target node. This includes a folder left
+    /// behind when the instance was removed. Without that record, an instance that is added again could silently start on
+    /// outdated data.
     /// </summary>
     private static (bool IsMade, long Job, long From) HomeOn(StateTransaction transaction, Decision decision, Assignment? old)
     {
@@ -342,7 +344,7 @@ internal static partial class DecideCommand
                 component.RunVersion == old.RunVersion ? old.VersionAssignedMs : AssignedAtMs(transaction, component),
             Verify = component.RunVersion == old.RunVersion ? old.Verify : 0,
             Release = release,
-            // A change of RunVersion restarts the instance, so any pending restart counts as done.
+            // A new program version (RunVersion) restarts the instance anyway, so any pending restart request counts as done.
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
             RestartsChanged =
                 old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
@@ -351,7 +353,8 @@ internal static partial class DecideCommand
         };
         if (next.Rollback.BlocksStart)
         {
-            // Stop all parts, so that the pre-update copy contains every write of the previous version.
+            // Stop all parts of the instance, so that the data copy taken before the update contains every write of the previous
+            // version.
             next = next with { Wanted = false, Unchanged = Assignment.NoParts };
         }
 
@@ -397,8 +400,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns the version whose 'release' hook must run at the next start. A hook that was scheduled because older data was
-    /// restored stays scheduled.
+    /// Returns the component version whose 'release' hook must run at the instance's next start. If the hook was already
+    /// scheduled because older data was restored, it stays scheduled.
     /// </summary>
     private static long ReleaseAtStart(StateTransaction transaction, Component component, Assignment old)
     {

@@ -6,9 +6,9 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Manages deleted components. Their versions and data are retained until they expire, so that a rollback can restore both. Only
-/// a purge entry in the log deletes data: each node then deletes the component's data that predates the entry
-/// (<see cref="ComponentTables.EmptyFrom"/>).
+/// Manages deleted components. Their versions and data are retained until they expire, so that a rollback can restore both. Data
+/// is deleted only when a purge command is committed to the log. Each node then deletes the component's data that is older than
+/// the command (<see cref="ComponentTables.EmptyFrom"/>).
 /// </summary>
 internal static class Deletions
 {
@@ -17,13 +17,17 @@ internal static class Deletions
 
     private const long MsPerHour = 3_600_000;
 
-    /// <summary>Twice the write interval, to allow for a leader change.</summary>
+    /// <summary>
+    /// The longest normal gap between two log commands. It is twice the maximum write interval, to allow for a leader change.
+    /// </summary>
     private const long MaxWriteGapMs = 2 * WriteIntervalMs;
 
     public static DataRetention DataPolicyOf(DeleteComponent command) =>
         ComponentEnumNames.TryParse<DataRetention>(command.Data, out var data) ? data : DataRetention.Stays;
 
-    /// <summary>Removes a component that is being deleted, together with its last assignment or derived component.</summary>
+    /// <summary>
+    /// Finishes the deletion of a component once it has no instances and no components derived from it. Does nothing before that.
+    /// </summary>
     public static void RemoveIfEmpty(StateTransaction transaction, Component component)
     {
         var running = transaction.State.Running;
@@ -76,9 +80,9 @@ internal static class Deletions
     }
 
     /// <summary>
-    /// Postpones all expiry times after an unusually long gap between two commands. Such a gap means that the cluster was off or
-    /// its clocks jumped. Only running time counts towards expiry, so neither downtime nor a wrong time server can cause data to
-    /// be deleted.
+    /// Postpones the expiry of all deleted components after an unusually long gap between two commands. Such a gap means that the
+    /// cluster was off or its clocks jumped. Only running time counts towards expiry, so neither downtime nor a wrong time server
+    /// can cause data to be deleted.
     /// </summary>
     /// <param name="transaction">The transaction of the first command after the gap.</param>
     /// <param name="passedMs">Time since the previous command.</param>
@@ -91,14 +95,15 @@ internal static class Deletions
     }
 
     /// <summary>
-    /// Shifts all expiry times when the clock jumps in either direction, so that the remaining time stays the same.
+    /// Shifts the expiry times of all deleted components when the clock jumps in either direction, so that their remaining time
+    /// stays the same.
     /// </summary>
     public static void ShiftExpiries(StateTransaction transaction, long byMs) =>
         ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
 
     /// <summary>
-    /// Cancels the expiry of all deleted components. A recovered or restored cluster state may be missing a rollback that
-    /// restored a component, so the data must not be deleted automatically.
+    /// Cancels the expiry of all deleted components after the cluster was recovered or restored. The recovered state may be
+    /// missing a later rollback that brought a deleted component back, so its data must not be deleted automatically.
     /// </summary>
     public static void CancelExpiries(StateTransaction transaction) => ChangeExpiries(transaction, _ => 0);
 
@@ -113,7 +118,7 @@ internal static class Deletions
         }
     }
 
-    /// <summary>Purges what remains of a component that is already deleted.</summary>
+    /// <summary>Permanently deletes the retained versions and data of a component that was deleted earlier.</summary>
     /// <returns>Null if the command is not a purge, or no such deleted component exists.</returns>
     public static CommandReply? Purge(StateTransaction transaction, DeleteComponent command)
     {

@@ -6,8 +6,9 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Keeps the derived components (<see cref="SpreadParts"/>) in line with their owner. Every change of the owner changes them in
-/// the same transaction, and operators cannot change them on their own.
+/// Keeps derived components consistent with their owner. A derived component runs the extra copies of one part of the owner
+/// component on other nodes (<see cref="SpreadParts"/>). It changes in the same transaction as its owner, and operators cannot
+/// change it directly.
 /// </summary>
 internal static class DerivedComponents
 {
@@ -39,7 +40,10 @@ internal static class DerivedComponents
         return null;
     }
 
-    /// <summary>Whether copies of a part reach the other parts of the component through the private network.</summary>
+    /// <summary>
+    /// Whether the component needs the private network. It does if one of its parts runs on several nodes and must reach the
+    /// other parts from there.
+    /// </summary>
     public static bool NeedsNetwork(Component component) =>
         component is { Deleting: false, Spec.Parts.Count: > 1 } && component.Spec.Parts.Any(part => part.Nodes > 1);
 
@@ -48,8 +52,9 @@ internal static class DerivedComponents
         + $"use the command on {derived.Owner}, or change 'nodes' in its file";
 
     /// <summary>
-    /// Creates, updates and deletes the derived components. Nothing changes while a new version of the owner is on trial, so a
-    /// version reaches the other nodes only after its release steps have run and it has been healthy.
+    /// Creates, updates and deletes the derived components, which run the owner component's parts on other nodes. Nothing changes
+    /// while a new version of the owner is still being verified. A version therefore reaches the other nodes only after its
+    /// release steps have run and it has been healthy.
     /// </summary>
     public static void Follow(StateTransaction transaction, Component owner, bool isRollback)
     {
@@ -79,7 +84,10 @@ internal static class DerivedComponents
         Delete(transaction, owner.Name, except: [.. wanted.Select(spec => spec.Name)]);
     }
 
-    /// <summary>Deletes derived components. No history is retained, because a rollback of the owner creates them again.</summary>
+    /// <summary>
+    /// Deletes the components derived from an owner component. Their versions are not retained, because a rollback of the owner
+    /// creates them again.
+    /// </summary>
     public static void Delete(StateTransaction transaction, string owner, IReadOnlyList<string> except)
     {
         foreach (var derived in Active(transaction, owner).Where(item => !except.Contains(item.Name)))
@@ -88,7 +96,10 @@ internal static class DerivedComponents
         }
     }
 
-    /// <summary>Applies a stop, start, pause or restart of the whole owner to its derived components.</summary>
+    /// <summary>
+    /// When a whole component is stopped, started, paused or restarted, applies the same change to the components derived from
+    /// it.
+    /// </summary>
     public static void Change(StateTransaction transaction, ChangeComponent command)
     {
         foreach (var derived in Active(transaction, command.Name))
@@ -100,8 +111,8 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// Returns the owner and the version to which it must be rolled back because a derived component has failed. Returns null if
-    /// the owner has a newer version by now, or no version to return to.
+    /// When an update of a derived component has failed, returns its owner component and the version to roll the owner back to.
+    /// Returns null if the owner has since been updated again, or has no earlier version.
     /// </summary>
     /// <param name="target">The version of the derived component that last ran.</param>
     public static (Component Owner, ComponentVersion Previous)? FindOwnerRollback(
@@ -131,7 +142,10 @@ internal static class DerivedComponents
     private static List<Component> Active(StateTransaction transaction, string owner) =>
         [.. transaction.State.Running.DerivedFrom(owner).Where(item => !item.Deleting)];
 
-    /// <summary>The name of a deleted component is taken while its data can be restored.</summary>
+    /// <summary>
+    /// Whether the name of a derived component is already used by an unrelated component. A deleted component still uses its name
+    /// as long as its data can be restored.
+    /// </summary>
     private static bool IsTaken(ComponentTables running, ComponentSpec derived)
     {
         var current = running.Components.GetValueOrDefault(derived.Name)?.Spec;

@@ -21,7 +21,8 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
         }
         catch (InvalidProtocolBufferException)
         {
-            // The proposer gets an error reply. The entry stays in every node's log.
+            // The bytes are not a valid command. The client that proposed it gets an error reply, and the entry stays in every
+            // node's log.
             return new EntryCommand(index, null);
         }
     }

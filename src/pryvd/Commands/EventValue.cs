@@ -6,7 +6,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>A value in an event: the value itself, or its size and hash when it is long.</summary>
+/// <summary>Formats a value for an event. A long value is replaced by its size and hash.</summary>
 internal static class EventValue
 {
     public static Utf8Text From(Utf8Text json) =>
@@ -18,7 +18,7 @@ internal static class EventValue
     /// Reads the old and new values of an event from the variable's history. For a pruned version, only the version number is
     /// returned, so events never reveal pruned values.
     /// </summary>
-    /// <param name="key">History key of the version that the event created.</param>
+    /// <param name="key">The key, in the variable history table, of the variable version that the event refers to.</param>
     /// <param name="at">The event's log index.</param>
     /// <param name="find">Looks up a key in the history.</param>
     public static (Utf8Text Old, Utf8Text New) OfVersion(string key, LogIndex at, Func<string, ExtraVar?> find)

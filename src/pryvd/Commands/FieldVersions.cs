@@ -74,7 +74,10 @@ internal static class FieldVersions
         return needs;
     }
 
-    /// <summary>Whether a field without explicit presence is serialized, which means that it has a non-default value.</summary>
+    /// <summary>
+    /// Whether a protobuf field without explicit presence is set. Such a field is serialized only if its value differs from the
+    /// default.
+    /// </summary>
     private static bool IsSet(object value) =>
         value switch
         {

@@ -13,7 +13,10 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class JobCommand
 {
-    /// <summary>Size of the job id range of each epoch. Far larger than the number of jobs in any epoch.</summary>
+    /// <summary>
+    /// The number of job ids reserved for each epoch (the period between two cluster recoveries). It is far larger than the
+    /// number of jobs in any epoch.
+    /// </summary>
     private const long JobIdsPerEpoch = 1_000_000;
 
     public static CommandReply Apply(StateTransaction transaction, IRecords records, PutJob command)
@@ -163,8 +166,8 @@ internal static class JobCommand
     }
 
     /// <summary>
-    /// Returns the next job id. Ids must always increase, because each moved home records the id of its move job on disk. Each
-    /// epoch has its own id range, because a recovered or restored state may be missing the latest ids.
+    /// Returns the next job id. Ids must always increase, because a moved data folder stores the id of its move job on disk. A
+    /// cluster recovery or restore may lose the latest ids, so each recovery starts a new epoch with a higher id range.
     /// </summary>
     private static long NextId(ClusterState state) =>
         Math.Max(

@@ -7,7 +7,7 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Commands;
 
-/// <summary>Translates jobs to and from the records in commands.</summary>
+/// <summary>Converts jobs to and from the protobuf records that commands contain.</summary>
 public static class JobRecords
 {
     /// <summary>Builds the command that changes a job, or starts one if its id is 0.</summary>
@@ -120,7 +120,8 @@ public static class JobRecords
     }
 
     /// <summary>
-    /// Whether the text is a valid job target: either a key or a reference to a user. User names allow more characters than keys.
+    /// Whether the text is a valid name for the object that a job works on. A reference to a user is checked separately, because
+    /// user names allow more characters than other names.
     /// </summary>
     private static bool IsSubject(string text) =>
         Names.IsKey(text)

@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Commands;
 
-/// <summary>JSON values in UTF-8, as they are in commands.</summary>
+/// <summary>Helpers for the UTF-8 JSON values that commands contain.</summary>
 internal static class JsonBytes
 {
     private static readonly JsonReaderOptions Options = new() { MaxDepth = Limits.JsonDepth };

@@ -4,8 +4,8 @@ namespace Pryvd.Commands;
 
 /// <summary>
 /// Converts reply messages between the current wording and that of release 0.4. Replies are replicated, so all nodes must store
-/// the same bytes. A cluster with a command set version below 5 therefore stores the old wording, and callers receive the current
-/// wording.
+/// the same bytes. A cluster with a command set version below 5 therefore stores the old wording. The text is converted to the
+/// current wording before callers receive it.
 /// </summary>
 public static class LegacyReplyText
 {

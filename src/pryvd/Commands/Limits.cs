@@ -71,7 +71,8 @@ public static class Limits
     public const int JobCharacters = 128 << 10;
 
     /// <summary>
-    /// Maximum number of last-backup timestamps: one per instance, one for the cluster and one for the schedule.
+    /// Maximum number of stored last-backup times: one per instance, one for the cluster state and one for the last scheduled
+    /// backup.
     /// </summary>
     public const int Backups = Instances + 2;
 
@@ -79,14 +80,14 @@ public static class Limits
 
     public const int CauseCharacters = 1_024;
 
-    /// <summary>For longer values, an event records only the size and a hash.</summary>
+    /// <summary>Maximum length of a value in an event. For a longer value, the event records only the size and a hash.</summary>
     public const int EventValueCharacters = 4_096;
 
     public const int AddressCharacters = 300;
 
     public const int BlobBytes = 64 << 10;
 
-    /// <summary>The end of the year 9999. A later time means that the clock is broken.</summary>
+    /// <summary>The latest valid timestamp, at the end of the year 9999. A later time means that the clock is broken.</summary>
     public const long MaxTimeMs = 253_402_300_799_999;
 
     public const long TokenMaxLifeMs = 30L * 24 * 3_600 * 1_000;

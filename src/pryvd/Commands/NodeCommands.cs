@@ -182,7 +182,7 @@ internal static class NodeCommands
 
     private static Node Tag(StateTransaction transaction, Node node, TagSet tags)
     {
-        // Also stores the tags by node name, so that they are restored if the node rejoins.
+        // Also store the tags under the node's name, so that they are restored if the node joins again.
         transaction.Put(Tables.Commissioned, new Commissioned(node.Name, node.Group, tags));
         return transaction.Change(node, node with { Tags = tags }, "node.tags");
     }

@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Commands;
 
-/// <summary>Translates nodes to and from the records in commands and replies.</summary>
+/// <summary>Converts nodes to and from the protobuf records in commands and replies.</summary>
 public static class NodeRecords
 {
     private const int HashBytes = 32;
@@ -103,7 +103,9 @@ public static class NodeRecords
 
     internal static MemberId MemberOf(string text) => MemberId.TryParse(text, out var member) ? member : MemberId.None;
 
-    /// <summary>Creates a node from a validated record. The record's tags count as reported tags.</summary>
+    /// <summary>
+    /// Creates a node from a validated record. The tags in the record are treated as tags that the node itself reported.
+    /// </summary>
     internal static Node NodeOf(NodeRecord record, NodeState state, LogIndex index) =>
         new()
         {

@@ -9,7 +9,9 @@ namespace Pryvd.Commands;
 /// <summary>Changes to nodes that several commands share.</summary>
 internal static class NodeTransactionExtensions
 {
-    /// <summary>Writes a changed node and emits its event. A transition is recorded only if the state changed.</summary>
+    /// <summary>
+    /// Stores a changed node and emits an event. An entry is added to the node's state history only if its state changed.
+    /// </summary>
     public static Node Change(this StateTransaction transaction, Node? old, Node node, string kind)
     {
         var next = node with
@@ -68,8 +70,8 @@ internal static class NodeTransactionExtensions
     }
 
     /// <summary>
-    /// Whether the certificate of an unknown node may have been revoked. The revocation list cannot prove otherwise, because
-    /// expired entries are pruned.
+    /// Whether the certificate of an unknown node may have been revoked. Absence from the revocation list does not rule this out,
+    /// because expired certificates are removed from that list.
     /// </summary>
     public static bool MayBePrunedRevocation(ClusterState state, DateTimeOffset notAfter) =>
         state.Revoked.Count > Limits.RevokedCertificates - Limits.PrunedEvents

@@ -15,8 +15,8 @@ namespace Pryvd.Commands;
 internal static class OldDisks
 {
     /// <summary>
-    /// Records that the instance data on a node is older than the standbys on other nodes. Used if the node can keep its Raft
-    /// membership and does not have to rejoin.
+    /// Records that the instance data on a node is older than the standbys on other nodes. Used when a node with a restored disk
+    /// can keep its Raft membership and does not have to rejoin.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
@@ -37,7 +37,7 @@ internal static class OldDisks
     }
 
     /// <summary>Marks the node's data folders as outdated if newer data may exist on another node.</summary>
-    /// <param name="node">The node, including the record of its restored disk.</param>
+    /// <param name="node">The node, with the recorded details of its disk restore.</param>
     /// <param name="standbys">The snapshot time of each instance's standby, as known to the leader.</param>
     public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {

@@ -22,7 +22,7 @@ internal static class Reply
     public static CommandReply OutcomeUnknown(string message) => new() { Code = ReplyCodes.OutcomeUnknown, Message = message };
 }
 
-/// <summary>The codes of a reply; anything but <see cref="Ok"/> means that nothing was changed.</summary>
+/// <summary>The result codes of a command reply. Any code other than <see cref="Ok"/> means that nothing was changed.</summary>
 public static class ReplyCodes
 {
     public const string Ok = "ok";

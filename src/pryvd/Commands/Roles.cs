@@ -9,8 +9,8 @@ namespace Pryvd.Commands;
 public static class Roles
 {
     /// <summary>
-    /// Returns the role of a replica that is being placed or updated. The first replica is the primary and later replicas are
-    /// followers. An existing replica retains its role.
+    /// Returns the role of a replica that is being assigned to a node or updated. The first replica is the primary and later
+    /// replicas are followers. An existing replica retains its role.
     /// </summary>
     /// <param name="node">The node that hosts or will host the replica.</param>
     /// <param name="old">The previous assignment, or null for a new replica.</param>

@@ -14,8 +14,8 @@ internal static class ScheduledRuns
     private const int MaxFailureLength = 200;
 
     /// <summary>
-    /// Initializes the schedule of a newly placed instance. The instance waits for its next scheduled time, unless an execution
-    /// on the previous node was interrupted and must be repeated.
+    /// Initializes the schedule of an instance that was just assigned to a node. The instance waits for its next scheduled time,
+    /// unless an execution on its previous node was interrupted and must be repeated.
     /// </summary>
     public static Assignment Placed(StateTransaction transaction, Assignment placed, Assignment? old) =>
         placed.Spec.Schedule is null

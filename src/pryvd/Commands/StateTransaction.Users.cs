@@ -9,8 +9,9 @@ namespace Pryvd.Commands;
 internal sealed partial class StateTransaction
 {
     /// <summary>
-    /// The position of this log entry, which is stored with each user that the entry creates. Null in the first epoch. Also null
-    /// if the cluster may contain version 0.3 nodes, because they do not store the position.
+    /// The epoch and index of this log entry, which are stored with each user that the entry creates. Null if the cluster has
+    /// never been recovered or restored (first epoch). Also null if the cluster may contain nodes of release 0.3, which do not
+    /// store this value.
     /// </summary>
     public string? CreationPosition =>
         State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
@@ -24,8 +25,10 @@ internal sealed partial class StateTransaction
 
     /// <summary>Records that the user's data must be deleted from the instance.</summary>
     /// <param name="user">The user's record before the change.</param>
-    /// <param name="isDataPresent">True if the instance is known to contain the data; its node then deletes the data after this
-    /// log entry.</param>
+    /// <param name="isDataPresent">
+    /// True if the instance is known to contain the user's data. The instance's node then deletes the data after it has applied
+    /// this log entry.
+    /// </param>
     public void AddTombstone(InstanceId instance, User user, bool isDataPresent = false)
     {
         if (State.Cluster is not { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch })
@@ -49,11 +52,11 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Deletes old tombstones of removed users. One tombstone without a name remains per instance. It shows that data restored
-    /// from an older copy may still contain removed users.
+    /// Deletes old tombstones of removed users. For each instance they are replaced by a single tombstone without a user name.
+    /// That tombstone shows that data restored from an older copy may still contain removed users.
     /// </summary>
     /// <param name="rows">Keys of the tombstones.</param>
-    /// <param name="beforeMs">All of these users were removed before this time.</param>
+    /// <param name="beforeMs">A time before which all users with these tombstones were removed.</param>
     public void PruneTombstones(IReadOnlyCollection<string> rows, long beforeMs)
     {
         foreach (var row in rows)

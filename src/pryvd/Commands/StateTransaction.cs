@@ -96,8 +96,8 @@ internal sealed partial class StateTransaction
         _changes.Delete(Tables.VarHistory, VarRow.HistoryKey(name, version, stackalloc char[RowKey.BufferLength]));
 
     /// <summary>
-    /// Reloads the settings from the variables. If the timeout for declaring a node dead was lowered, records the old value,
-    /// because nodes still hold leases of the old length.
+    /// Reloads the cluster settings from the variables. If the timeout for declaring a node dead was lowered, the old value is
+    /// recorded too. Nodes may still hold leases that are based on the old timeout.
     /// </summary>
     public void UseSettingsFromVars()
     {
@@ -110,8 +110,8 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Records the current time as the last backup time of an instance, the cluster or the schedule. If the table is full, the
-    /// oldest entry is dropped; it normally belongs to a removed instance.
+    /// Records the current time as the time of the last backup of an instance or of the cluster state, or of the last scheduled
+    /// backup. If the table is full, the oldest entry is dropped, which normally belongs to a removed instance.
     /// </summary>
     public void PutBackup(string subject)
     {

@@ -7,13 +7,14 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Records the instance statuses that nodes report, and the grace period of a node whose daemon stops as planned.
+/// Records the instance statuses that nodes report. Also records the grace period that delays failover while a node's daemon is
+/// stopped on purpose.
 /// </summary>
 internal static class StatusCommands
 {
     /// <summary>
-    /// Records the instance statuses that nodes report. A status is rejected if it belongs to another generation of the
-    /// assignment or to another node's instance. The reply lists the positions of rejected statuses.
+    /// Records the instance statuses that nodes report. A status is rejected if it refers to an outdated assignment or to an
+    /// instance on another node. The reply lists the indexes of the rejected statuses.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordStatuses command)
     {
@@ -97,7 +98,7 @@ internal static class StatusCommands
 
         if (assignment.HomeFrom > 0 && state == InstanceState.Healthy)
         {
-            // The instance is healthy again, so clear the mark that flagged its data as outdated.
+            // The instance is healthy again, so clear the flag that says that its data is outdated.
             transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
         }
 
@@ -119,8 +120,8 @@ internal static class StatusCommands
         {
             transaction.Change(assignment, assignment with { Release = 0 }, "instance.released");
 
-            // Update the component only if its 'release' hook is still pending. After a rollback, the restored version must not
-            // appear to need the hook.
+            // Update the component only if its 'release' hook is still pending. Otherwise, after a rollback, this update could
+            // make the restored version appear to need the hook again.
             if (transaction.State.Running.Components[instance.Component] is { IsReleasePending: true } component)
             {
                 transaction.Put(component with { Released = assignment.RunVersion, Changed = transaction.Index });
@@ -161,8 +162,8 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Whether the reported status continues the previous status, in which case the timestamp is kept. The timestamp is reset by
-    /// a new state, a new version, a restart or the end of a 'release' hook.
+    /// Whether the reported status describes the same situation as the previous status, so that the "since" timestamp is kept.
+    /// The timestamp is reset by a new state, a new version, a restart or the end of a 'release' hook.
     /// </summary>
     private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) =>
         old.State == state

@@ -74,8 +74,8 @@ internal static class TokenCommands
     }
 
     /// <summary>
-    /// Adjusts token expiry times when the cluster time is set back. Valid tokens keep their remaining lifetime. If a token was
-    /// created before the clock error and expired only because of it, the token becomes valid again.
+    /// Adjusts token expiry times when the cluster time is set back. Valid tokens keep their remaining lifetime. A token becomes
+    /// valid again if it was created before the clock went wrong and expired only because of the wrong clock.
     /// </summary>
     public static void SetTimeBack(StateTransaction transaction, long fromMs, long toMs)
     {

@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Tracks update batches. A batch is a set of components that one command changed. They are rolled back together, and each waits
-/// for the release steps of the others.
+/// Tracks update batches. A batch is a set of components that were changed by one command. The components of a batch are rolled
+/// back together, and each waits for the release steps (such as migrations) of the others.
 /// </summary>
 internal static class UpdateBatches
 {

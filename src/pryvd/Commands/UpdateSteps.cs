@@ -109,7 +109,7 @@ internal static class UpdateSteps
 
         if (DerivedComponents.FindOwnerRollback(transaction.State.Running, component, previous) is var (owner, ownerVersion))
         {
-            // The rollback of the owner also rolls back this component.
+            // Roll back the owner component instead. That also rolls back this component, which is derived from the owner.
             transaction.SetOutcome(component, VersionOutcome.Failed, reason);
             (component, previous) = (owner, ownerVersion);
         }
@@ -135,8 +135,8 @@ internal static class UpdateSteps
 
         var restored = ComponentCommands.PutNew(transaction, component, previous.Spec, previous.SpecJson, isRollback: true);
 
-        // Never roll back a rollback automatically, even if the restored version runs the same program as the failed version.
-        // Otherwise two versions could roll back to each other forever.
+        // A rollback is never itself rolled back automatically, even if the restored version runs the same program as the failed
+        // version. Otherwise two versions could roll back to each other forever.
         var stage =
             restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
                 ? UpdateStage.Returning
@@ -156,8 +156,8 @@ internal static class UpdateSteps
     }
 
     /// <summary>
-    /// Clears the flags that request a verification check, so that a canary instance that restarts later is treated like any
-    /// other instance.
+    /// Clears the flag that asks canary instances to verify the new version. A canary that restarts later is then treated like
+    /// any other instance.
     /// </summary>
     private static void ClearVerification(StateTransaction transaction, Component component)
     {
@@ -173,8 +173,8 @@ internal static class UpdateSteps
     }
 
     /// <summary>
-    /// Stores the new update state and emits an event with the given reason as its cause. The event omits the spec, which an
-    /// earlier event already contains.
+    /// Stores the component's new update state and emits an event with the given reason. The event omits the component's spec,
+    /// which an earlier event already contains.
     /// </summary>
     private static Component Change(
         StateTransaction transaction,

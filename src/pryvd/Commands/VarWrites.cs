@@ -5,8 +5,8 @@ using Pryvd.Model;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Validates and applies variable writes, which several kinds of commands contain. All writes are validated before any is
-/// applied.
+/// Validates and applies the variable writes in a command. Several kinds of commands can contain such writes. All writes are
+/// validated before any is applied.
 /// </summary>
 internal static class VarWrites
 {

@@ -37,8 +37,8 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>
-    /// Records that the current version has run successfully. Must be called before a restart, which resets the measured healthy
-    /// time.
+    /// Records that the current component version has run successfully. Must be called before the instances restart, because a
+    /// restart resets the time for which they have been healthy.
     /// </summary>
     public static void MarkAsRun(this StateTransaction transaction, Component item)
     {
@@ -62,7 +62,10 @@ internal static class VersionTransactionExtensions
         }
     }
 
-    /// <summary>Creates the history entry if it is missing, because the component may predate version histories.</summary>
+    /// <summary>
+    /// Adds the previous component version to the history if it is missing. The component may have been created before pryvd
+    /// recorded version histories.
+    /// </summary>
     private static void RecordPreviousVersion(StateTransaction transaction, Component previous)
     {
         var stored = transaction.State.Running.Versions.Find(previous.Name, previous.Version)
@@ -116,7 +119,7 @@ internal static class VersionTransactionExtensions
 
     /// <summary>
     /// Whether the component's current version is fully rolled out. If only the health checks changed, the instances must also
-    /// pass the new checks. Until 0.6: version 0.2 nodes skip this test.
+    /// pass the new checks. Until 0.6: nodes of release 0.2 do not wait for the new checks.
     /// </summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None

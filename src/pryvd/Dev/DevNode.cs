@@ -10,15 +10,16 @@ namespace Pryvd.Dev;
 
 /// <summary>
 /// One daemon of a development cluster. The daemon runs in its own Unix session, so that Ctrl-C reaches only the 'pryvd dev'
-/// process. A watcher shell stops the daemon when a pipe from that process closes, which also happens if the process is killed.
+/// process. A helper shell watches a pipe from 'pryvd dev' and stops the daemon when the pipe closes. This works even if 'pryvd
+/// dev' is killed.
 /// </summary>
 internal sealed class DevNode : IDisposable
 {
     private const int PeerPort = 7411;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
-    // The script of the watcher shell. It checks its parent pid in /proc/self/status before sending a signal, because the pid of
-    // an exited daemon may have been reused.
+    // The script of the helper shell that stops the daemon. Before sending a signal, it checks in /proc/self/status that the
+    // daemon is still its parent, because the pid of an exited daemon may have been reused.
     private const string WatchScript = """
         log=$1 data=$2 program=$3 assembly=$4; shift 4; exec 3<&0
         (
@@ -36,8 +37,8 @@ internal sealed class DevNode : IDisposable
     private readonly GrpcChannel _channel;
 
     /// <summary>
-    /// Daemon processes that have exited. Their pipes stay open until the cluster stops, because closing a pipe makes its watcher
-    /// shell stop this node's instances.
+    /// Daemon processes that have exited. Their pipes stay open until the cluster stops, because each pipe is watched by a helper
+    /// shell that stops this node's instances when the pipe closes.
     /// </summary>
     private readonly List<Process> _exited = [];
     private Process _process;
@@ -77,7 +78,10 @@ internal sealed class DevNode : IDisposable
 
     public Components.ComponentsClient Components => new(_channel);
 
-    /// <summary>Whether the socket paths in this folder fit the length limit. The guard's path is the longest.</summary>
+    /// <summary>
+    /// Whether the Unix socket paths in this folder fit the length limit. Only the guard's socket path is checked, because it is
+    /// the longest.
+    /// </summary>
     public static bool Fits(string folder) => GuardSocket.Fits(GuardFolder.In(DataOf(folder, 1)).DefaultSocket);
 
     public static DevNode Start(int number, string folder) => new(number, folder);
@@ -138,7 +142,7 @@ internal sealed class DevNode : IDisposable
         return Process.Start(start)!;
     }
 
-    /// <summary>Null while the daemon does not answer.</summary>
+    /// <summary>Returns the daemon's status, or null if the daemon does not answer.</summary>
     public async Task<StatusReply?> StatusAsync()
     {
         try

@@ -128,7 +128,7 @@ public static class MachineList
         }
         catch (InvalidOperationException)
         {
-            // An unpaired surrogate, which JSON can encode but which is not valid Unicode.
+            // The string contains an unpaired UTF-16 surrogate, which JSON can encode but which is not valid Unicode.
             return DiscoveryResult.Failed("the list has a string that is not valid Unicode");
         }
     }

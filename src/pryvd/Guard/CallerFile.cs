@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Opens a caller's file descriptor through its path in /proc. The descriptor or the pid may have been reused in the meantime, so
-/// the file must also match the inode that the caller sent.
+/// Opens a file descriptor of a client process through its path in /proc. The descriptor number or the pid may have been reused
+/// in the meantime, so the file must also match the inode that the client sent.
 /// </summary>
 internal static class CallerFile
 {

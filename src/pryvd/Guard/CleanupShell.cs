@@ -19,7 +19,9 @@ internal sealed class CleanupShell : IDisposable
     /// <summary>The shell process. It exits early only if it is killed.</summary>
     public ProcessHandle Process { get; }
 
-    /// <param name="script">Must first read its standard input to the end. The environment is empty.</param>
+    /// <param name="script">
+    /// The shell script. It must first read its standard input to the end. It runs with an empty environment.
+    /// </param>
     /// <param name="name">The process name that operators see.</param>
     /// <param name="arguments">The script's arguments, starting at $1.</param>
     /// <exception cref="GuardException">The shell cannot be started.</exception>

@@ -9,7 +9,7 @@ namespace Pryvd.Guard;
 /// Runs short commands on behalf of the daemon. The guard runs them because child processes of the daemon would inherit the
 /// restrictions of its systemd unit. Used only by the guard's main thread.
 /// </summary>
-/// <param name="marker">Identifies this guard.</param>
+/// <param name="marker">The random id that distinguishes this guard's processes from those of other guards.</param>
 internal sealed class CommandRuns(string marker)
 {
     private const int MaxCommands = 1_000;
@@ -19,7 +19,7 @@ internal sealed class CommandRuns(string marker)
 
     public IReadOnlyList<CommandRun> All => _runs;
 
-    /// <summary>Milliseconds until a command has to be killed; -1 for never.</summary>
+    /// <summary>Milliseconds until the next running command times out and must be killed, or -1 if none has a timeout.</summary>
     public int NextTimeoutMs =>
         _runs.Where(run => !run.IsKilled).Select(run => run.EndBootMs).DefaultIfEmpty(long.MaxValue).Min()
             is var end
@@ -27,7 +27,9 @@ internal sealed class CommandRuns(string marker)
             ? (int)Math.Clamp(end - BootClock.NowMs(), 0, int.MaxValue)
             : -1;
 
-    /// <param name="alive">The running programs. A command of an isolated clone joins those of its instance.</param>
+    /// <param name="alive">
+    /// The running programs. A command for an isolated clone enters the Linux namespaces of its instance's programs.
+    /// </param>
     /// <exception cref="GuardException">The command could not be started.</exception>
     public void Start(GuardCommand request, GuardCaller caller, ulong id, IEnumerable<Run> alive)
     {
@@ -45,7 +47,8 @@ internal sealed class CommandRuns(string marker)
     }
 
     /// <summary>
-    /// Handles the exit of a command's process. Kills its process group, so that checks do not leave processes behind.
+    /// Handles the exit of a command's process. Kills its process group, so that commands such as health checks leave no
+    /// processes behind.
     /// </summary>
     public GuardReply HandleExit(CommandRun run)
     {
@@ -117,7 +120,9 @@ internal sealed class CommandRuns(string marker)
 }
 
 /// <summary>A running short command.</summary>
-/// <param name="caller">The connection that requested it. The command is killed when the connection closes.</param>
+/// <param name="caller">
+/// The client connection that requested the command. The command is killed when the connection closes.
+/// </param>
 /// <param name="id">The request id.</param>
 /// <param name="marker">The environment variable that marks every process that the command starts.</param>
 internal sealed class CommandRun(GuardCaller caller, ulong id, ProcessHandle process, string marker, long endBootMs)

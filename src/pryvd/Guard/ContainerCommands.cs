@@ -6,18 +6,18 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs short commands in containers for daemons. Each command has its own thread, because a container engine may be slow or hang
-/// and must not block the guard. Used only by the guard's main thread.
+/// Runs short commands in containers on behalf of the daemon. Each command has its own thread, because a container engine may be
+/// slow or hang and must not block the guard. Used only by the guard's main thread.
 /// </summary>
-/// <param name="marker">Identifies this guard.</param>
-/// <param name="inbox">The main thread's inbox.</param>
+/// <param name="marker">The random id that distinguishes this guard's processes from those of other guards.</param>
+/// <param name="inbox">The queue through which other threads pass work to the guard's main thread.</param>
 internal sealed class ContainerCommands(string marker, Inbox inbox)
 {
     private const int MaxCommands = 200;
 
     /// <summary>
     /// Maximum number of commands per container that the container engine has not answered. The limit keeps repeated health
-    /// checks from piling up, but still lets a hook run to undo an earlier unanswered hook.
+    /// checks from piling up. It is above 1, so that a hook can still run to undo an earlier hook that got no answer.
     /// </summary>
     internal const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;

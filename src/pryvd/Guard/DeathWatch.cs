@@ -4,8 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills the process groups of leased instances when the guard dies for any reason. A helper shell does the killing, and the
-/// guard sends it the full list of groups after each change. PR_SET_PDEATHSIG is not used, because it does not reach descendants.
+/// Kills the process groups of instances that have a lease, if the guard dies for any reason. A helper shell does the killing,
+/// and the guard sends it the full list of groups after each change. PR_SET_PDEATHSIG is not used, because it does not reach
+/// descendants.
 /// </summary>
 internal sealed class DeathWatch : IDisposable
 {
@@ -39,7 +40,7 @@ internal sealed class DeathWatch : IDisposable
         }
     }
 
-    /// <summary>Replaces a shell that was killed.</summary>
+    /// <summary>Starts a new helper shell after the previous one was killed.</summary>
     public void Restart()
     {
         Process?.Reap();

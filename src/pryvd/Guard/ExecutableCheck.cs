@@ -6,8 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Checks an executable before it is started, in order to report a precise error. The wrappers that set limits and users report
-/// only a generic failure. They also run any file that the kernel rejects as a shell script.
+/// Checks an executable before it is started, in order to report a precise error. The wrapper programs that set the limits and
+/// the user report only a generic failure. They also try to run a file as a shell script if the kernel cannot execute it.
 /// </summary>
 internal static class ExecutableCheck
 {
@@ -35,7 +35,10 @@ internal static class ExecutableCheck
         }
     }
 
-    /// <param name="user">Null for the guard's own user. Another user's permissions cannot be checked in advance.</param>
+    /// <param name="user">
+    /// The Unix account that runs the executable, or null for the guard's own account. The permissions of another account cannot
+    /// be checked in advance.
+    /// </param>
     /// <exception cref="GuardException">The executable cannot run; the message says why.</exception>
     public static void Require(string executable, SystemUser? user)
     {

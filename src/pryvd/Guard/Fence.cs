@@ -23,7 +23,7 @@ internal sealed class Fence : IDisposable
     private bool _isClosed;
 
     /// <summary>Starts the thread that kills process groups at their deadlines.</summary>
-    /// <param name="killed">Called on that thread after each kill.</param>
+    /// <param name="killed">Called on the deadline thread after each process group is killed.</param>
     public Fence(Action<RunKey, FenceCause> killed)
     {
         _killed = killed;
@@ -196,7 +196,7 @@ internal sealed class Fence : IDisposable
     }
 }
 
-/// <summary>Why a group was killed at its deadline.</summary>
+/// <summary>Why the guard killed a process group: its lease expired, or its grace period for stopping did.</summary>
 internal enum FenceCause
 {
     None,

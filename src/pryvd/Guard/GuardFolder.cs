@@ -4,7 +4,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>The guard's files in the data folder (0700).</summary>
+/// <summary>The guard's subfolder in the node's data folder. Only its owner can access it (mode 0700).</summary>
 internal sealed record GuardFolder(string Path)
 {
     private const string Supervised = "supervised";
@@ -54,7 +54,7 @@ internal sealed record GuardFolder(string Path)
 
     public IEnumerable<string> EnvironmentFiles() => Directory.EnumerateFiles(UnitsPath);
 
-    /// <summary>The file that lists the frozen processes of an instance, one per line.</summary>
+    /// <summary>The file that lists the paused (SIGSTOP) processes of an instance, one per line.</summary>
     public string FrozenFileOf(RunKey instance) => System.IO.Path.Combine(FrozenPath, instance.FileName);
 
     public IEnumerable<string> FrozenFiles() => Directory.EnumerateFiles(FrozenPath);

@@ -17,7 +17,9 @@ internal sealed class GuardLoop(
     GuardLog log
 )
 {
-    /// <summary>Time allowed beyond the longest grace period for killing processes that did not stop.</summary>
+    /// <summary>
+    /// Extra time after the longest stop grace period, during which the guard kills the processes that did not stop.
+    /// </summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(10);
 
     private readonly List<Sys.PollItem> _items = [];
@@ -39,8 +41,8 @@ internal sealed class GuardLoop(
             PollOnce();
         }
 
-        // Wait for systemd units with a lease that are still starting, so that they are stopped together with the other leased
-        // processes.
+        // Wait for leased systemd units that are still starting, so that they are stopped together with all other processes that
+        // have a lease.
         for (
             var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds;
             runs.IsStartingLeasedUnit && BootClock.NowMs() < end;

@@ -14,14 +14,14 @@ namespace Pryvd.Guard;
 [SupportedOSPlatform("linux")]
 public static class GuardProcess
 {
-    /// <summary>A detached guard prints this when it is ready.</summary>
+    /// <summary>The text that a guard running in the background prints when it is ready.</summary>
     public const string Ready = "ready";
 
     private const int LockTimeoutMs = 2_000;
     private const int LockRetryIntervalMs = 20;
     private const uint FileModeMask = 0b000_010_010;
 
-    /// <summary>Runs until it is told to stop; returns the exit code.</summary>
+    /// <summary>Runs the guard until it is told to stop, and returns the exit code.</summary>
     public static int Run(GuardOptions options)
     {
         try
@@ -90,8 +90,8 @@ public static class GuardProcess
         {
             CancelAll(commands, containerCommands, holds, null);
 
-            // Kills any remaining processes that have a lease. This is needed only if the guard failed, for example because it
-            // could not restart its cleanup shell.
+            // Kill any remaining processes that have a lease. This is needed only if the guard failed, for example because it
+            // could not restart the helper shell that kills them when the guard dies.
             runs.KillLeased();
         }
 

@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Finds the processes of short commands by a marker in their environment, even if they left their process group or run in a
-/// container.
+/// Finds the processes of short commands by an identifying environment variable, even if they left their process group or run in
+/// a container.
 /// </summary>
 internal static class MarkedCommands
 {
@@ -12,7 +12,7 @@ internal static class MarkedCommands
 
     private const int MaxSweeps = 10;
 
-    /// <param name="isOurs">Tests the marker, given as NAME=VALUE.</param>
+    /// <param name="isOurs">Returns whether an environment entry (NAME=VALUE) identifies a process to kill.</param>
     /// <returns>Whether any process was found.</returns>
     public static bool Kill(Func<string, bool> isOurs)
     {

@@ -31,7 +31,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// <summary>The last stop signal that this guard sent, or 0.</summary>
     public int SentSignal { get; set; }
 
-    /// <summary>Whether the record has changes that are not yet written to disk.</summary>
+    /// <summary>Whether the guard's record of this process has changes that are not yet written to disk.</summary>
     public bool IsUnsaved { get; set; }
 
     public bool IsAlive => Record.Run.End is null;

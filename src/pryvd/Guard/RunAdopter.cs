@@ -4,8 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Adopts the processes that a previous guard left behind. Processes with a lease are killed; the others are monitored again. A
-/// process is recognized by its start time, or by its marker environment variable if the guard died before recording the start.
+/// Adopts the processes that a previous guard left behind. Processes with a lease are killed, and the others are monitored again.
+/// A process is recognized by its recorded start time. If the previous guard died before recording that time, an identifying
+/// environment variable is used instead.
 /// </summary>
 internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 {
@@ -48,7 +49,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 
         if (!IsOfThisBoot(record) && record.Run.End is { } end)
         {
-            // Adjusts the timestamps, which were taken before the last reboot and would otherwise appear to be in the future.
+            // The program ended before the last reboot. Shift its timestamps, which count from the previous boot and would
+            // otherwise appear to be in the future.
             record.Run.StartedBootMs -= end.EndedBootMs;
             end.EndedBootMs = 0;
         }
@@ -85,8 +87,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
             return;
         }
 
-        // Other processes in the process group may have outlived the main process. However, if the main process's pid has been
-        // reused, the whole group has already exited.
+        // Other processes in the process group may have outlived the main process. Look for them only if the main process's pid
+        // is unused, because the kernel reuses that pid only after the whole group has exited.
         if (IsOfThisBoot(run.Record) && ProcessTable.Find(run.Record.Run.Pid) is null)
         {
             if (!run.IsLeased)
@@ -122,7 +124,7 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
     }
 
     // Recovers the pid if the previous guard died after starting a process but before recording it. Searches for the Unix session
-    // leader that has the marker environment variable.
+    // leader whose environment contains the variable that identifies this start.
     private void FindProcess(RunKey key, GuardRecord record)
     {
         if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsStartingUnit(record))

@@ -5,7 +5,10 @@ namespace Pryvd.Guard;
 /// <summary>Classifies and describes how an instance's program ended.</summary>
 internal static class RunEnds
 {
-    /// <param name="exit">Null if unknown, because the process is not the guard's child or the unit no longer exists.</param>
+    /// <param name="exit">
+    /// The exit code or signal. Null if unknown, because the process is not the guard's child or its systemd unit no longer
+    /// exists.
+    /// </param>
     public static GuardEnd Create(
         Run run,
         (int? ExitCode, int Signal)? exit,

@@ -15,7 +15,8 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
     private const char PartSeparator = '@';
 
     /// <summary>
-    /// The file name for the records of this process start. Also used in the marker environment variable of its processes.
+    /// The file name for the records of this process start. The name is also part of the environment variable that identifies the
+    /// started processes.
     /// </summary>
     public string FileName =>
         string.Create(
@@ -27,7 +28,7 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
 
     public static RunKey From(GuardRun run) => new(run.Component, run.Ordinal, run.Run, run.Part);
 
-    /// <summary>Parses a file name; null for anything else.</summary>
+    /// <summary>Parses the name of a process record file. Returns null if the name has another format.</summary>
     public static RunKey? Parse(string fileName)
     {
         var part = fileName.IndexOf(PartSeparator, StringComparison.Ordinal) is >= 0 and var at ? fileName[(at + 1)..] : "";

@@ -102,7 +102,8 @@ internal sealed partial class Runs
         var pid = run.Record.Run.Pid;
         if (run.HasSettings && ProcessTable.Find(pid) is { } stat)
         {
-            // Records the actual process group, because a daemonized program is not necessarily the group's leader.
+            // Record the actual process group. For a daemonized program, the group id may differ from the pid of the main
+            // process.
             run.Record.Group = stat.Group;
         }
 

@@ -4,18 +4,21 @@ namespace Pryvd.Guard;
 
 /// <summary>
 /// Stops instances. Every process of an instance receives the stop signal and gets the full grace period, even if the main
-/// process (such as a start script) exits first. The main process is reaped last. This prevents reuse of its pid, which is also
-/// the process group id.
+/// process (such as a start script) exits first. The main process is reaped last, so that its pid, which is also the process
+/// group id, cannot be reused.
 /// </summary>
 internal sealed partial class Runs
 {
     /// <summary>
-    /// Maximum number of remaining processes to monitor per instance. Another scan finds any further processes after these have
-    /// exited.
+    /// Maximum number of processes per instance that are monitored after the main process has exited. When these have exited,
+    /// another scan finds any further processes.
     /// </summary>
     private const int MaxAwaited = 64;
 
-    /// <summary>Instances whose process group was signalled. Processes that left the group still need the signal.</summary>
+    /// <summary>
+    /// Instances whose process group has received the stop signal. Processes that left the group must still be signalled
+    /// separately.
+    /// </summary>
     private readonly HashSet<Run> _signalled = [];
 
     /// <summary>
@@ -105,7 +108,7 @@ internal sealed partial class Runs
 
     /// <summary>
     /// Returns the live processes of each instance. A process belongs to an instance if it is in the instance's Unix session or
-    /// has its marker environment variable.
+    /// has the environment variable that identifies the instance's processes.
     /// </summary>
     private ILookup<Run, (int Pid, int Group)> ProcessesOf(HashSet<Run> wanted)
     {

@@ -14,8 +14,8 @@ internal sealed partial class Runs
     private readonly Systemd _systemd = new(folder);
     private UnitWatch? _watch;
 
-    // Units that systemd may have started without confirming the start. Maps each unit name to the marker environment variable of
-    // its processes.
+    // Units that systemd may have started without confirming the start. Maps each unit name to the environment variable that
+    // identifies its processes.
     private readonly Dictionary<string, string> _inDoubt = [];
 
     /// <summary>Sends the answer to a request.</summary>
@@ -85,7 +85,7 @@ internal sealed partial class Runs
     }
 
     /// <summary>Records that systemd has accepted the start of a unit, and builds the reply.</summary>
-    /// <param name="pid">0 if the unit starts later.</param>
+    /// <param name="pid">The pid of the unit's main process, or 0 if the unit starts asynchronously.</param>
     private GuardReply OnStartAccepted(Run run, int pid, ulong id)
     {
         if (pid > 0)
@@ -116,7 +116,8 @@ internal sealed partial class Runs
     }
 
     /// <summary>
-    /// Returns the marker environment variables of units that should have stopped but that systemd has not stopped yet.
+    /// Finds the units that should have stopped but that systemd has not stopped yet. Returns the environment variables that
+    /// identify their processes.
     /// </summary>
     private HashSet<string> PendingUnitMarkers()
     {
@@ -127,7 +128,7 @@ internal sealed partial class Runs
     private static void RunOnThread(Run run, Action work) =>
         new Thread(() => work(), StackBytes) { Name = run.Record.Run.Unit, IsBackground = true }.Start();
 
-    /// <summary>Called when the unit has started late or its main process has changed.</summary>
+    /// <summary>Called when a systemd unit has finished an asynchronous start, or its main process has changed.</summary>
     private void UnitProcessChanged(Run run, int pid)
     {
         UnitStarted(run, pid);

@@ -55,8 +55,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     public void Stop(RunKey key, int signal, int graceMs)
     {
-        // A process that exited before the stop request counts as having exited on its own, even if the container engine has not
-        // reported it yet.
+        // Ignore the stop request if the process has already exited. The exit then counts as the process's own, even if the
+        // container engine has not reported it yet.
         if (Find(key) is not { IsAlive: true, EndedBootMs: 0 } run)
         {
             return;
@@ -73,7 +73,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             return;
         }
 
-        // Send each signal only once. The agent repeats its stop request, and many programs treat a second signal as "stop
+        // Send each signal only once. The daemon repeats its stop request, and many programs treat a second signal as "stop
         // immediately".
         if (run.SentSignal != signal)
         {
@@ -100,7 +100,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     }
 
     /// <param name="endBootMs">Expiry time on CLOCK_BOOTTIME.</param>
-    /// <param name="shorten">Whether the expiry may also move earlier.</param>
+    /// <param name="shorten">Whether the lease may be shortened. If false, it can only be extended.</param>
     public void Lease(RunKey key, long endBootMs, bool shorten)
     {
         if (Find(key) is not { IsAlive: true } run)
@@ -240,7 +240,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     public void KillStrays() =>
         _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkerOf(run.Key)), PendingUnitMarkers());
 
-    /// <summary>Retries writing records that failed, for example because the disk was full.</summary>
+    /// <summary>Writes the process records again whose earlier write failed, for example because the disk was full.</summary>
     public void SaveUnsaved()
     {
         foreach (var run in _runs.Values.Where(r => r.IsUnsaved))

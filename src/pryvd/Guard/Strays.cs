@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills leftover processes of instances that must no longer run. The processes are found by a marker environment variable, even
-/// if they left the instance's Unix session.
+/// Kills leftover processes of instances that must no longer run. The processes are found by an identifying environment variable,
+/// even if they left the instance's Unix session.
 /// </summary>
 internal sealed class Strays(GuardLog log)
 {
@@ -15,14 +15,21 @@ internal sealed class Strays(GuardLog log)
     private readonly HashSet<int> _killed = [];
 
     /// <summary>
-    /// Registers the marker environment variable of a program that has ended, so that the next scan kills its leftover processes.
+    /// Registers the environment variable that identifies the processes of an ended program, so that the next scan kills any that
+    /// are left.
     /// </summary>
     public void Add(string marker) => _markers.Add(marker);
 
-    /// <summary>Kills all marked processes in a single scan of the process table.</summary>
-    /// <param name="starting">Markers whose processes may appear at any time.</param>
-    /// <param name="lasting">Markers of units that systemd has not stopped yet. Stopping may be slow, so these markers are
-    /// checked only once a second.</param>
+    /// <summary>
+    /// Kills all processes that have one of the registered or given environment variables, in a single scan of the process table.
+    /// </summary>
+    /// <param name="starting">
+    /// The identifying environment variables of unwanted programs whose processes may still appear at any time.
+    /// </param>
+    /// <param name="lasting">
+    /// The identifying environment variables of units that systemd has not stopped yet. Stopping may be slow, so these are
+    /// checked only once a second.
+    /// </param>
     public void Kill(IEnumerable<string> starting, IReadOnlySet<string> lasting)
     {
         var now = BootClock.NowMs();

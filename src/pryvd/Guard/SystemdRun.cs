@@ -5,9 +5,10 @@ internal static class SystemdRun
 {
     /// <summary>Returns the options that make systemd-run pass on a command's arguments unchanged.</summary>
     /// <remarks>
-    /// From systemd 258 on, <c>systemd-run --scope</c> expands <c>${NAME}</c> in the arguments by default. The option that prevents
-    /// this exists since 254, and older versions reject it. The guard's main thread must not wait for a child process, so it looks
-    /// for the option in the executable instead of asking for the version.
+    /// From systemd 258 on, <c>systemd-run --scope</c> expands <c>${NAME}</c> in the arguments by default. The option that
+    /// prevents this exists since 254, and older versions reject it. To detect support, this method searches the executable for
+    /// the option's name. It does not run systemd-run to ask for the version, because the guard's main thread must not wait for a
+    /// child process.
     /// </remarks>
     public static string[] LiteralArgumentOptions(string executable)
     {

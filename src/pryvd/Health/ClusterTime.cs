@@ -4,11 +4,15 @@ namespace Pryvd.Health;
 /// The cluster time, which is used for command timestamps, token expiry, event pruning and certificate renewal. It follows the
 /// nodes' clocks, but accepts a large jump only after the jump has persisted, because a time server may be wrong temporarily.
 /// </summary>
-/// <param name="AtMs">Milliseconds since 1970-01-01 UTC at <paramref name="Passed"/>.</param>
-/// <param name="Passed">The same instant on the monotonic clock.</param>
-/// <param name="IsAhead">Whether the cluster time is ahead of the nodes' clocks. It then runs at half speed until the clocks
-/// catch up, because command timestamps never go back automatically.</param>
-/// <param name="ApartSince">When the clocks began to differ by more than <see cref="Leap"/>, or null.</param>
+/// <param name="AtMs">The cluster time at the instant <paramref name="Passed"/>, in milliseconds since 1970-01-01 UTC.</param>
+/// <param name="Passed">The reading of the monotonic clock at which the cluster time was recorded.</param>
+/// <param name="IsAhead">
+/// Whether the cluster time is ahead of the nodes' clocks. If so, the cluster time advances at half speed until the clocks catch
+/// up. It is not simply set back, because command timestamps must not decrease.
+/// </param>
+/// <param name="ApartSince">
+/// When the nodes' clocks began to differ from the cluster time by more than <see cref="Leap"/>, or null.
+/// </param>
 /// <param name="BackToMs">The time to which the cluster time should be set back. Set once the nodes' clocks have been far behind
 /// for long enough.</param>
 public sealed record ClusterTime(
@@ -61,8 +65,8 @@ public sealed record ClusterTime(
     }
 
     /// <summary>
-    /// Returns the median, so that a few wrong clocks have no effect. With an even count, it picks the middle value closer to
-    /// now.
+    /// Returns the median of the nodes' clocks, so that a few wrong clocks have no effect. With an even count, returns whichever
+    /// of the two middle values is closer to the current cluster time.
     /// </summary>
     private static long Median(IEnumerable<long> clocksMs, long nowMs)
     {

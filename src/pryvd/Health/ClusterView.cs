@@ -24,8 +24,10 @@ public sealed record ClusterView
     /// <summary>Records a node's report, unless a newer report is already known.</summary>
     /// <param name="now">When the report arrived.</param>
     /// <param name="applied">The leader's applied index.</param>
-    /// <param name="reportInterval">The normal maximum time between reports. After a longer gap, the previous report is not used
-    /// to estimate the node's expected log index.</param>
+    /// <param name="reportInterval">
+    /// The normal maximum time between two reports of a node. A node is normally expected to have applied the log as it was at
+    /// its previous report. After a longer gap, it is compared with the leader's current index instead.
+    /// </param>
     public ClusterView Observe(
         NodeReport report,
         TimeSpan now,
@@ -84,8 +86,9 @@ public sealed record ClusterView
     }
 
     /// <summary>
-    /// Whether the node has confirmed that the instance stopped as requested. This requires that the node has applied the
-    /// assignment and the latest status. Its report must also match that status and claim no lease for the instance.
+    /// Whether the node has confirmed that the instance stopped as requested. The node must have applied the log entries with the
+    /// instance's assignment and its latest status. The node's report must also agree with that status, and must not claim a
+    /// lease for the instance.
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted

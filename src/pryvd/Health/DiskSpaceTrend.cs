@@ -13,7 +13,10 @@ public sealed record DiskSpaceTrend
     /// </summary>
     private const long MaxFillingThreshold = 10_240 * Mebibyte;
 
-    /// <summary>The space that the agent leaves free when it writes artifacts and copies of instance data.</summary>
+    /// <summary>
+    /// Upper limit for the free space below which a disk counts as full. It equals the space that the daemon leaves free when it
+    /// writes artifacts and copies of instance data.
+    /// </summary>
     private const long MaxFullThreshold = 64 * Mebibyte;
 
     /// <summary>
@@ -39,7 +42,7 @@ public sealed record DiskSpaceTrend
 
     public DiskSpace Space { get; private init; }
 
-    /// <summary>None, filling or full.</summary>
+    /// <summary>Whether the disk has enough space (None), is filling up, or is full.</summary>
     public NodeConditionKind Kind { get; private init; }
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace Pryvd.Health;
 /// </summary>
 public static class FailureDetector
 {
-    /// <summary>A node that has caught up may lag behind by this many entries.</summary>
+    /// <summary>Maximum number of log entries by which a node may lag behind the leader and still count as caught up.</summary>
     private const long MaxLag = 256;
 
     private const int FewNodes = 3;
@@ -52,12 +52,12 @@ public static class FailureDetector
     }
 
     /// <summary>
-    /// Whether the node had caught up with the log at its last report. Entries committed since the report before that are
-    /// ignored, because a busy node always lags slightly.
+    /// Whether the node had caught up with the log when it sent its last report. Entries committed after its previous report are
+    /// not counted, because a node in a busy cluster always lags slightly.
     /// </summary>
     public static bool HasCaughtUp(NodeView node, long applied) => Math.Min(applied, node.Due) - node.Applied < MaxLag;
 
-    /// <summary>The nodes that should report.</summary>
+    /// <summary>Returns the nodes that are expected to send health reports to the leader.</summary>
     public static IEnumerable<Node> Watched(ClusterState state) => state.Nodes.Active.Where(IsWatched);
 
     public static Liveness LivenessOf(NodeId node, ClusterView view, HealthTiming timing, TimeSpan now) =>

@@ -3,7 +3,7 @@ using Pryvd.Model;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The timeouts derived from the dead timeout, which is the time without reports after which a node is declared dead. All are
+/// The timeouts that are derived from the dead timeout (the time without reports after which a node is declared dead). All are
 /// measured on monotonic clocks, each of which may drift by <see cref="Drift"/>.
 /// </summary>
 public sealed record HealthTiming
@@ -11,7 +11,10 @@ public sealed record HealthTiming
     /// <summary>Maximum clock drift, as a fraction of the measured time.</summary>
     public const double Drift = 0.1;
 
-    /// <summary>The maximum duration of a planned stop. After it, the node's instances fail over.</summary>
+    /// <summary>
+    /// The maximum time for which a daemon may be stopped on purpose, for example for a restart. After this time, the node's
+    /// instances fail over.
+    /// </summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
 
     private HealthTiming(TimeSpan dead, TimeSpan previous) => (Configured, Dead) = (dead, previous > dead ? previous : dead);
@@ -22,7 +25,10 @@ public sealed record HealthTiming
     /// </summary>
     public TimeSpan Dead { get; }
 
-    /// <summary>The configured dead timeout. Reports and new leases use it immediately when it is lowered.</summary>
+    /// <summary>
+    /// The configured time without reports after which a node is declared dead. When the setting is lowered, the report interval
+    /// and new leases use the new value immediately.
+    /// </summary>
     private TimeSpan Configured { get; }
 
     /// <summary>
@@ -49,15 +55,16 @@ public sealed record HealthTiming
             TimeSpan.FromMilliseconds(state.Cluster?.PreviousDeadTimeoutMs ?? 0)
         );
 
-    /// <param name="deadTimeout">The configured value.</param>
-    /// <param name="previous">A longer previous value that may still apply, or zero.</param>
+    /// <param name="deadTimeout">The configured time without reports after which a node is declared dead.</param>
+    /// <param name="previous">The previous, longer value of the timeout if it may still apply, otherwise zero.</param>
     public static HealthTiming From(TimeSpan deadTimeout, TimeSpan previous = default) => new(deadTimeout, previous);
 
     private static TimeSpan LeaseShareOf(TimeSpan dead) => 0.8 * dead;
 
     /// <summary>
     /// Extends a duration by the maximum clock drift, so that the duration has certainly elapsed on a slower clock too. For a
-    /// lease the result equals the dead timeout, so a node is declared dead when its lease expires.
+    /// lease duration, the result equals the time after which a silent node is declared dead. A node is therefore declared dead
+    /// just when its lease has expired.
     /// </summary>
     public static TimeSpan WaitFor(TimeSpan ttl) => ttl * ((1 + Drift) / (1 - Drift));
 }

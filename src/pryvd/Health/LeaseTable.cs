@@ -4,9 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The leases that this leader has granted. An instance is not reassigned while its lease may be valid (invariant 7). Leases
-/// granted by previous leaders are unknown. They are treated as expired once this node has been leader for the maximum lease
-/// duration.
+/// The leases that this leader has granted. An instance is not reassigned while its lease may be valid (invariant 7 in
+/// docs/promises.md). This leader does not know the leases that previous leaders granted. They are treated as expired once this
+/// node has been leader for the maximum lease duration.
 /// </summary>
 public sealed record LeaseTable
 {
@@ -87,9 +87,13 @@ public sealed record LeaseTable
     }
 
     /// <summary>Whether every lease for the instance has certainly expired.</summary>
-    /// <param name="grace">The grace period of the instance's node, by which a previous leader may have extended the
-    /// lease.</param>
-    /// <param name="freshAsOf">The state used for the decision includes everything that was committed before this time.</param>
+    /// <param name="grace">
+    /// The grace period that the instance's node was given for a planned stop. A previous leader may have extended the lease by
+    /// this time.
+    /// </param>
+    /// <param name="freshAsOf">
+    /// The time up to which the cluster state is known to be current: it includes everything that was committed before this time.
+    /// </param>
     public bool HasExpired(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
         freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace)
         && (Find(instance) is not { } lease || freshAsOf >= lease.Until);
@@ -109,6 +113,8 @@ public sealed record LeaseTable
 public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
 
 /// <summary>A node's claim that it runs a leased instance, or wants to start it.</summary>
-/// <param name="Remaining">How long the instance can still run under earlier grants, from when the report was sent. Null if the node
-/// does not know.</param>
+/// <param name="Remaining">
+/// How long the instance can still run under its existing lease, measured from when the report was sent. Null if the node does
+/// not know.
+/// </param>
 public sealed record Claim(InstanceId Instance, long Generation, TimeSpan? Remaining = null);

@@ -18,16 +18,16 @@ public sealed record NodeReport
 
     public required NodeCapacity Capacity { get; init; }
 
-    /// <summary>Placement score from 0 (no new instances) to 100.</summary>
+    /// <summary>How suitable the node is for new instances, from 0 (accepts none) to 100.</summary>
     public required int Score { get; init; }
 
-    /// <summary>Tags that plugins reported (O7).</summary>
+    /// <summary>The tags that the node's tag plugins printed (promise O7 in docs/promises.md).</summary>
     public TagSet Tags { get; init; } = TagSet.Empty;
 
     /// <summary>Instances whose actual state on the node differs from the state recorded in the cluster.</summary>
     public IReadOnlyList<InstanceId> Differing { get; init; } = [];
 
-    /// <summary>Whether the list of differing instances may be incomplete.</summary>
+    /// <summary>Whether <c>Differing</c> may omit some instances whose actual state differs from the recorded state.</summary>
     public bool IsPartial { get; init; }
 
     public IReadOnlyList<Claim> Claims { get; init; } = [];

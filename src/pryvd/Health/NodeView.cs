@@ -61,8 +61,8 @@ public sealed record NodeView
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
     /// <summary>
-    /// The replication positions in the previous report. A replica's current position is compared with another replica's previous
-    /// position, so that the order of reports does not matter.
+    /// The replication positions in the node's previous report. A replica's current position is compared with another replica's
+    /// previous position, so that the result does not depend on which node reported first.
     /// </summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } =
         ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
@@ -70,7 +70,10 @@ public sealed record NodeView
     /// <summary>The replication positions 30 to 60 seconds ago, or null if not known yet.</summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition>? OldPositions { get; init; }
 
-    /// <summary>The sample that becomes <see cref="OldPositions"/> next.</summary>
+    /// <summary>
+    /// The replication positions that will replace <see cref="OldPositions"/> once they are old enough, and the time at which
+    /// they were reported.
+    /// </summary>
     private (TimeSpan At, ImmutableDictionary<InstanceId, ReplicaPosition> Positions) Aging { get; init; }
 
     /// <param name="previous">The node's view before this report.</param>
@@ -125,7 +128,8 @@ public sealed record NodeView
     }
 
     /// <summary>
-    /// Whether two reports are equivalent, ignoring values that always change. For the score, only zero or non-zero matters.
+    /// Whether two reports are equivalent, ignoring values that always change. Placement scores count as different only if
+    /// exactly one of them is zero.
     /// </summary>
     public bool IsEquivalentTo(NodeView other) =>
         Capacity == other.Capacity

@@ -10,14 +10,14 @@ namespace Pryvd.Health;
 public static class Retirement
 {
     /// <summary>
-    /// The minimum time without reports that this leader must observe before retiring a node. The cluster time alone is not
-    /// reliable, because clocks jump after all machines of a site were suspended.
+    /// The minimum time without reports that this leader must itself observe before it removes a dead node. The cluster time
+    /// alone is not reliable, because the clocks jump forward after all machines of a site were suspended.
     /// </summary>
     private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Returns the setting that controls when the node is retired. If the node is no longer listed by its discovery source, two
-    /// settings apply and the one with the shorter time is returned.
+    /// Returns the setting that controls when the dead node is removed from the cluster. A second setting applies if the node's
+    /// discovery source no longer lists it. In that case, the setting with the shorter time is returned.
     /// </summary>
     public static SettingRule PolicyFor(ClusterState state, Node node)
     {
@@ -29,7 +29,7 @@ public static class Retirement
             : SettingRule.RetireAfterMinutes;
     }
 
-    /// <param name="afterMinutes">The policy; 0 for never.</param>
+    /// <param name="afterMinutes">Minutes after which a dead node is removed from the cluster, or 0 to never remove it.</param>
     /// <param name="dead">How long the node has been dead, by the cluster time.</param>
     /// <param name="missed">How long this leader has had no report from the node.</param>
     public static bool IsDue(int afterMinutes, TimeSpan dead, TimeSpan missed)

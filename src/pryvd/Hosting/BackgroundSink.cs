@@ -51,8 +51,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     }
 
     /// <summary>
-    /// Formats the log entry immediately and buffers only the text. Queued entry objects would survive garbage collections, which
-    /// would then have to copy thousands of them.
+    /// Formats the log entry immediately and buffers only the text. Queueing the entry objects would slow down garbage
+    /// collection, which would have to copy thousands of them.
     /// </summary>
     public void Emit(LogEvent logEvent)
     {
@@ -98,7 +98,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
         catch
         {
-            // Discard the partial line, which would corrupt the next one.
+            // Discard the partly formatted line, because it would corrupt the next log line.
             _text.Flush();
             _buffer.SetLength(before);
             throw;
@@ -115,7 +115,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     }
 
     /// <summary>
-    /// Takes the buffered text after waiting briefly for more. Returns false once the sink is stopped and drained.
+    /// Waits briefly for more log entries, then moves the buffered text into the given stream. Returns false once the sink is
+    /// stopped and the buffer is empty.
     /// </summary>
     private bool Take(MemoryStream taken)
     {
@@ -141,8 +142,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     }
 
     /// <summary>
-    /// Appends a warning with the number of dropped entries. It belongs at the end, because entries are dropped only after the
-    /// buffer is full.
+    /// Appends a warning with the number of dropped entries. The warning goes at the end of the buffer, because the entries were
+    /// dropped after the buffer had filled up.
     /// </summary>
     private void AddDroppedNotice()
     {

@@ -6,8 +6,8 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Parses pryvd.yaml into settings, without validating the values. The file is flat, so it is read event by event, and nothing
-/// deeper than a list or map of strings is ever built.
+/// Parses pryvd.yaml into settings, without validating the values. The settings are not nested, so a streaming parser is used. It
+/// never builds a structure deeper than a list or map of strings.
 /// </summary>
 internal sealed class ConfigFile
 {

@@ -59,7 +59,7 @@ internal sealed class ConfigReloader : IDisposable
         }
     }
 
-    /// <returns>A note on what is still pending, to append to the status.</returns>
+    /// <returns>A note on the changes that could not be applied, to append to the status text for systemd.</returns>
     private string Apply(ConfigResult read)
     {
         if (read.Options is not { } options)

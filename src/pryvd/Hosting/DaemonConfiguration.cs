@@ -11,9 +11,11 @@ public static class DaemonConfiguration
     private const int MaxBytesPerCharacter = 3;
 
     /// <summary>Loads the daemon's options.</summary>
-    /// <param name="configFile">From --config; null for PRYVD_CONFIG, else the default file, which may be missing.</param>
-    /// <param name="flags">Values given on the command line, by key of the setting (data_dir).</param>
-    /// <param name="environment">Looks up a variable.</param>
+    /// <param name="configFile">
+    /// The path given with --config. If null, PRYVD_CONFIG is used, and then the default file, which need not exist.
+    /// </param>
+    /// <param name="flags">The values given on the command line, keyed by setting name, such as data_dir.</param>
+    /// <param name="environment">Looks up an environment variable.</param>
     public static ConfigResult Load(
         string? configFile,
         IReadOnlyDictionary<string, IReadOnlyList<string>> flags,
@@ -70,7 +72,7 @@ public static class DaemonConfiguration
         }
     }
 
-    // A path on the command line is relative to the working directory.
+    // Reads a setting from the command-line flags. A relative path is resolved against the working directory.
     private static Setting? FromFlag(SettingKey key, IReadOnlyDictionary<string, IReadOnlyList<string>> flags) =>
         flags.TryGetValue(key.Key, out var values) && values.Count > 0
             ? new Setting(key.Key, values.Select(value => new SettingItem(Resolve(key, value), key.Flag)).ToList())
@@ -94,11 +96,13 @@ public static class DaemonConfiguration
         key.Kind == SettingKind.Path && value.Length > 0 ? Path.GetFullPath(value) : value;
 }
 
-/// <summary>Either the options or all errors that were found, never both.</summary>
+/// <summary>The result of loading the configuration: either the options or all errors that were found, never both.</summary>
 public sealed record ConfigResult(DaemonOptions? Options, IReadOnlyList<ConfigError> Errors);
 
 /// <summary>An error in the configuration.</summary>
-/// <param name="Where">File, line and column, or the flag, or the variable.</param>
+/// <param name="Where">
+/// The origin of the invalid value: a file with line and column, a command-line flag, or an environment variable.
+/// </param>
 /// <param name="Message">What is wrong and what is expected.</param>
 public sealed record ConfigError(string Where, string Message)
 {

@@ -28,7 +28,7 @@ public sealed record DaemonOptions
     /// <summary>The group whose members may use the socket. Null means the group pryvd, if it exists.</summary>
     public required string? SocketGroup { get; init; }
 
-    /// <summary>Where the peer port is bound.</summary>
+    /// <summary>The local address and port on which the daemon listens for other nodes.</summary>
     public required IPEndPoint Listen { get; init; }
 
     /// <summary>The address at which peers reach this node, or null to detect it.</summary>
@@ -70,13 +70,15 @@ public sealed record DaemonOptions
     /// </summary>
     public IPEndPoint? Http { get; init; }
 
-    /// <summary>PEM file with certificate and key.</summary>
+    /// <summary>The PEM file with the TLS certificate and key for the HTTP listener.</summary>
     public string? HttpCertificate { get; init; }
 
     /// <summary>File with the tokens that grant access over HTTP, one per line.</summary>
     public string? HttpTokenFile { get; init; }
 
-    /// <summary>The address at which host names of routes are served over DNS, or null to disable it.</summary>
+    /// <summary>
+    /// The address on which the daemon answers DNS queries for the host names of routes, or null to disable DNS.
+    /// </summary>
     public IPEndPoint? Dns { get; init; }
 
     /// <summary>The UDP port that receives StatsD metrics from this machine, or null to disable it.</summary>

@@ -5,12 +5,15 @@ using System.Text.Json.Nodes;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// The file DATA/version, which records the format of the data folder and the release that last used it. An older release can
-/// then refuse to start before it reads anything, and say which release to install.
+/// The file DATA/version, which records the format of the data folder and the release that last used it. With this file, an older
+/// release can refuse to start before it reads any data, and can say which release to install.
 /// </summary>
 internal static class DataVersion
 {
-    /// <summary>Incremented whenever the previous release can no longer read the data on disk.</summary>
+    /// <summary>
+    /// The version of the data folder's format. It is incremented whenever the previous release can no longer read the data on
+    /// disk.
+    /// </summary>
     public const int Format = 1;
 
     private const string FileName = "version";

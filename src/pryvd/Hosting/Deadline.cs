@@ -1,7 +1,10 @@
 namespace Pryvd.Hosting;
 
-/// <summary>A deadline on the monotonic clock, because the wall clock may be corrected in the meantime, even by a year.</summary>
-/// <param name="At">In terms of <see cref="Environment.TickCount64"/>.</param>
+/// <summary>
+/// A deadline on the monotonic clock. The wall clock is not used, because it may be corrected by any amount before the deadline
+/// is reached.
+/// </summary>
+/// <param name="At">The deadline as a value of <see cref="Environment.TickCount64"/>.</param>
 public readonly record struct Deadline(long At)
 {
     public TimeSpan Remaining => TimeSpan.FromMilliseconds(Math.Max(0, At - Environment.TickCount64));

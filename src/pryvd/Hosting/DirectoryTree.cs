@@ -5,8 +5,8 @@ using System.Runtime.Versioning;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Recursive operations on a folder, using external tools, because instances may create file names that are not UTF-8 and .NET
-/// cannot read or delete those. Symbolic links are not followed.
+/// Recursive operations on a folder. External tools do the work, because instances may create file names that are not UTF-8,
+/// which .NET cannot read or delete. Symbolic links are not followed.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class DirectoryTree
@@ -31,7 +31,8 @@ internal static class DirectoryTree
             return;
         }
 
-        // Each Btrfs subvolume has its own device number, so rm would take it for another file system.
+        // On Btrfs, do not restrict rm to one file system. Each subvolume has its own device number, so rm would mistake it for
+        // another file system and skip it.
         string[] options = FileSystem.KindOf(folder) == FileSystemKind.Btrfs ? ["-rf"] : ["-rf", "--one-file-system"];
         Run(["rm", .. options, "--", folder], $"{folder} could not be deleted");
     }
@@ -63,7 +64,9 @@ internal static class DirectoryTree
         );
     }
 
-    /// <summary>Changes only the files that have the previous owner or group, and the folder itself last.</summary>
+    /// <summary>
+    /// Changes the owner of only those files that have the previous owner or group. The folder itself is changed last.
+    /// </summary>
     /// <exception cref="IOException">Some of the content could not be changed.</exception>
     public static void ChownRecursive(string folder, FileStat previous, uint user, uint group)
     {

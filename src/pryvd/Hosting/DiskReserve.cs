@@ -18,7 +18,7 @@ internal sealed class DiskReserve
         /// <summary>The write can be postponed, so it must not use the disk space reserved for urgent writes.</summary>
         CanWait,
 
-        /// <summary>The write never uses the reserve and fails if the disk is full. Used for copying data.</summary>
+        /// <summary>The write never uses the reserved disk space, and fails if the disk is full. Used for copying data.</summary>
         None,
     }
 
@@ -28,10 +28,10 @@ internal sealed class DiskReserve
     /// <summary>Number of reserve files that only urgent writes may delete to free disk space.</summary>
     public const int UrgentChunks = 24;
 
-    /// <summary>A reserve chunk is created only if more than this many bytes remain free afterwards.</summary>
+    /// <summary>A file that reserves disk space is created only if more than this many bytes remain free afterwards.</summary>
     private const long MinFreeBytes = 32 << 20;
 
-    /// <summary>ENOSPC.</summary>
+    /// <summary>The errno ENOSPC: no space is left on the device.</summary>
     public const int FullDisk = 28;
 
     private const int QuotaExceeded = 122;
@@ -70,7 +70,7 @@ internal sealed class DiskReserve
     public static bool IsFull(int error) => error is FullDisk or QuotaExceeded;
 
     /// <summary>
-    /// Runs an action that writes a small file, and retries it with space from the reserve while the disk is full.
+    /// Runs an action that writes a small file. While the disk is full, frees some reserved disk space and retries the action.
     /// </summary>
     public static void RetryIfFull(Action write)
     {
@@ -89,13 +89,17 @@ internal sealed class DiskReserve
     }
 
     /// <summary>
-    /// Releases a chunk if the write failed because the disk is full. Returns whether the write should be retried.
+    /// Deletes one of the files that reserve disk space, if the write failed because the disk is full. Returns whether the write
+    /// should be retried.
     /// </summary>
     /// <param name="tries">Number of attempts so far.</param>
     public static bool TryReleaseFor(IOException failure, int tries) =>
         IsFull(failure.HResult) && tries < MaxAttempts && Current?.TryRelease(Urgency.Now) == true;
 
-    /// <summary>Frees <see cref="ChunkBytes"/> of disk space. Returns false if no chunk is available for this urgency.</summary>
+    /// <summary>
+    /// Frees <see cref="ChunkBytes"/> of disk space by deleting a reserve file. Returns false if no reserve file is available for
+    /// a write of this urgency.
+    /// </summary>
     public bool TryRelease(Urgency urgency)
     {
         lock (_lock)
@@ -111,7 +115,7 @@ internal sealed class DiskReserve
         }
     }
 
-    /// <summary>Recreates missing chunks, as far as there is free space.</summary>
+    /// <summary>Recreates the missing files that reserve disk space, as far as there is free space.</summary>
     /// <exception cref="IOException">A write failed for a reason other than a full disk.</exception>
     [SupportedOSPlatform("linux")]
     public void Fill()
@@ -122,7 +126,8 @@ internal sealed class DiskReserve
         }
         catch (IOException full) when (IsFull(full.HResult))
         {
-            // The disk may have free bytes but no free inodes. The next disk check retries.
+            // Creating a reserve file can fail even with free bytes, if the disk has no free inodes. The next disk check tries
+            // again.
         }
     }
 
@@ -131,7 +136,7 @@ internal sealed class DiskReserve
     {
         lock (_lock)
         {
-            // Operators may have deleted chunks to free space.
+            // Forget reserve files that no longer exist. An operator may have deleted them to free space.
             _chunks.RemoveWhere(number => !File.Exists(PathOf(number)));
             Directory.CreateDirectory(_folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             for (

@@ -5,8 +5,8 @@ namespace Pryvd.Hosting;
 
 /// <summary>
 /// Atomic, durable file operations: after a power failure, a file is either complete or absent. Flushing goes through libc,
-/// because .NET's own flush reports success when fsync fails (invariant 3). Never use this on an open database: closing any
-/// descriptor of the file drops SQLite's locks on it.
+/// because .NET's own flush reports success when fsync fails (see invariant 3 in docs/promises.md). Never use this class on an
+/// open database, because closing any descriptor of the file drops SQLite's locks on it.
 /// </summary>
 public static class DurableFile
 {
@@ -67,7 +67,8 @@ public static class DurableFile
     {
         if (!OperatingSystem.IsLinux())
         {
-            // Only the CLI runs on other operating systems. Flush only files there, because not every system can flush a folder.
+            // This is not Linux, so only the CLI runs here. Flush files but not folders, because not every operating system can
+            // flush a folder.
             if (File.Exists(path))
             {
                 using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);

@@ -111,13 +111,13 @@ internal static class FileSystem
     internal sealed record Mount(string Point, bool IsReadOnly, bool IsNoExec);
 }
 
-/// <summary>The file systems that snapshots treat specially.</summary>
+/// <summary>The types of file system that need special handling when a folder is snapshotted.</summary>
 internal enum FileSystemKind
 {
     Other,
     Btrfs,
     Xfs,
 
-    /// <summary>tmpfs or ramfs.</summary>
+    /// <summary>A file system that is stored in memory: tmpfs or ramfs.</summary>
     Memory,
 }

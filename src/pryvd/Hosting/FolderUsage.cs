@@ -20,7 +20,8 @@ internal sealed record FolderUsage(long Bytes, long LastWriteMs)
             return null;
         }
 
-        // Each Btrfs subvolume has its own device number, so find would take it for another file system.
+        // On Btrfs, do not restrict 'find' to one file system. Each subvolume has its own device number, so 'find' would mistake
+        // it for another file system and skip it.
         var entersSubvolumes = FileSystem.KindOf(folder) == FileSystemKind.Btrfs && MountTable.Read().FindIn(folder) is null;
         string[] arguments =
         [

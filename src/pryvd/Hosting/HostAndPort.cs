@@ -4,12 +4,12 @@ using System.Net.Sockets;
 
 namespace Pryvd.Hosting;
 
-/// <summary>Where a peer is reached: a name or address, and a port.</summary>
+/// <summary>The network address of another node: a host name or IP address, and a port.</summary>
 public sealed record HostAndPort(string Host, int Port)
 {
     private const int MaxHostLength = 253;
 
-    /// <summary>Reads HOST, HOST:PORT, IPv6 or [IPv6]:PORT; null when it is none of these.</summary>
+    /// <summary>Parses HOST, HOST:PORT, an IPv6 address or [IPv6]:PORT. Returns null for any other format.</summary>
     public static HostAndPort? Parse(string text, int defaultPort)
     {
         if (IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 && text[0] != '[')

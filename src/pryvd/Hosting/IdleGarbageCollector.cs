@@ -18,7 +18,7 @@ internal sealed class IdleGarbageCollector : IDisposable
     /// </summary>
     public const long MinBusyBytes = 32 << 20;
 
-    /// <summary>At least half a minute between two collections.</summary>
+    /// <summary>Minimum number of checks between two forced garbage collections, which corresponds to half a minute.</summary>
     public const int MinChecksBetweenCollections = 15;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);

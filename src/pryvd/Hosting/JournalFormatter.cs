@@ -11,7 +11,10 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
 {
     private const string StreamVariable = "JOURNAL_STREAM";
 
-    /// <summary>Uses a terse format, because the journal records time and level itself and is read by humans.</summary>
+    /// <summary>
+    /// Creates the formatter for journald. The format is terse, because the journal records the time and level itself and is read
+    /// by humans.
+    /// </summary>
     public static JournalFormatter Create(LogFormat format) =>
         new(
             format == LogFormat.Text

@@ -8,8 +8,10 @@ using Serilog.Parsing;
 namespace Pryvd.Hosting;
 
 /// <summary>Formats the log as one JSON object per line, with time, level, category, message, properties and exception.</summary>
-/// <param name="isTerse">Omits properties that already appear in the message, for human readers. Audit entries keep them, because
-/// they are searched by property.</param>
+/// <param name="isTerse">
+/// Whether to omit properties that already appear in the message, which suits human readers. Audit entries always keep their
+/// properties, because they are searched by property.
+/// </param>
 internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
 {
     private const int MaxTimeLength = 33;

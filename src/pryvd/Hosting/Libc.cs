@@ -39,10 +39,10 @@ internal static class Libc
     /// <summary>FALLOC_FL_PUNCH_HOLE: the range reads as zeros and no longer uses disk space.</summary>
     public const int PunchHole = KeepSize | 2;
 
-    /// <summary>ENOENT.</summary>
+    /// <summary>The errno ENOENT: the file or folder does not exist.</summary>
     public const int NoSuchFile = 2;
 
-    /// <summary>ENOTDIR.</summary>
+    /// <summary>The errno ENOTDIR: a component of the path is not a folder.</summary>
     public const int NotFolder = 20;
 
     private const string Library = "libc";

@@ -6,8 +6,8 @@ using System.Text;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// A lock that the kernel releases when its process exits for any reason (flock). The file holds the owner's pid for operators.
-/// It is never deleted, because two processes could then lock different files with the same name.
+/// A file lock (flock), which the kernel releases when its process exits for any reason. The file contains the owner's pid for
+/// operators. The file is never deleted, because two processes could then lock different files with the same name.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class LockFile : IDisposable
@@ -68,7 +68,8 @@ internal sealed class LockFile : IDisposable
 
     private static LockFile WithPid(FileStream file)
     {
-        // Overwrite first and truncate afterwards. On a full disk, writing to a file that was truncated first could fail.
+        // Overwrite the old pid first and truncate the file afterwards. If the file were truncated first, the write could fail on
+        // a full disk.
         var pid = Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n");
         DiskReserve.RetryIfFull(() =>
         {

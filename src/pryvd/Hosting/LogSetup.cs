@@ -24,7 +24,7 @@ public static class LogSetup
             .CreateLogger();
     }
 
-    /// <summary>Configures everything except the sinks.</summary>
+    /// <summary>Configures all logger settings except the outputs (Serilog sinks).</summary>
     internal static LoggerConfiguration Configure(LoggingLevelSwitch level) =>
         new LoggerConfiguration()
             .MinimumLevel.ControlledBy(level)

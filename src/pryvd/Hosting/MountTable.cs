@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// The mount points visible to this process. Reading the mount table also finds bind mounts, which comparing device numbers would
-/// miss.
+/// The mount points visible to this process. They are read from the mount table, because comparing device numbers would miss bind
+/// mounts.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed partial class MountTable

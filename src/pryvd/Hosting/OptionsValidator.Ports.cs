@@ -30,7 +30,9 @@ internal sealed partial class OptionsValidator
         return endPoint;
     }
 
-    /// <summary>Parses on, off or IP:PORT. The default is off, and 'on' means the loopback address.</summary>
+    /// <summary>
+    /// Parses a listener setting whose value is on, off or IP:PORT. The default is off, and 'on' means the loopback address.
+    /// </summary>
     private IPEndPoint? Loopback(string key, int port)
     {
         var defaultEndPoint = new IPEndPoint(IPAddress.Loopback, port);

@@ -12,7 +12,8 @@ namespace Pryvd.Hosting;
 /// </summary>
 internal sealed partial class OptionsValidator
 {
-    // sockaddr_un holds 108 bytes including the terminating zero, and ".new" is appended while the socket is created.
+    // Maximum length of the socket path. sockaddr_un holds 108 bytes including the terminating zero, and ".new" is appended to
+    // the path while the socket is created.
     private const int MaxSocketBytes = 103;
     private const int MaxTags = 64;
     private const int MaxTagValue = 255;

@@ -16,7 +16,7 @@ public sealed record PeerCredentials(int Pid, uint Uid, uint Gid)
     /// <exception cref="SocketException">The socket is not a connected Unix socket.</exception>
     public static PeerCredentials FromSocket(Socket connected)
     {
-        // struct ucred: pid, uid, gid.
+        // The buffer for struct ucred, which has three fields: pid, uid and gid.
         var record = new byte[3 * FieldBytes];
         connected.GetRawSocketOption(SocketLevel, PeerCredentialsOption, record);
         var fields = MemoryMarshal.Cast<byte, int>(record);

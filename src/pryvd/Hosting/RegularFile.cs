@@ -16,7 +16,7 @@ internal static class RegularFile
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static SafeFileHandle? Open(string path, Predicate<FileStat> isExpected, bool followsLink)
     {
-        // O_PATH has no side effects on the file.
+        // Open the path with O_PATH first, which allows checking the file without any side effect on it.
         using var found = Libc.Open(path, Libc.PathOnly | Libc.CloseOnExec | (followsLink ? 0 : Libc.NoFollow));
         return found.IsInvalid || FileStat.FromHandle(found) is not { IsFile: true } stat || !isExpected(stat)
             ? null

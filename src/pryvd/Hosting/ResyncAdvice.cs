@@ -1,8 +1,8 @@
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Instructions for fetching a node's state again from its peers. They must never suggest deleting or moving the whole data
-/// folder, because it also contains instance data that exists nowhere else.
+/// Builds the instructions that tell an operator how to fetch a node's state again from its peers. The instructions must never
+/// suggest deleting or moving the whole data folder, because it also contains instance data that exists nowhere else.
 /// </summary>
 internal static class ResyncAdvice
 {

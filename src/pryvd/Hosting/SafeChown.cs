@@ -26,7 +26,8 @@ internal sealed class SafeChown
         _folder = folder;
         var names = new Dictionary<ulong, (uint Seen, uint All)>();
 
-        // Scan the target folder last. The other folders, which hold hard links to its files, may be deleted during the scan.
+        // Count each file's hard links, and scan the target folder last. The other folders that hold links to its files may be
+        // deleted during the scan.
         foreach (
             var line in copies
                 .Append(folder)
@@ -48,11 +49,13 @@ internal sealed class SafeChown
     /// </summary>
     public bool HasOutsideLinks { get; }
 
-    /// <summary>Everything in the folder, without the folder itself.</summary>
+    /// <summary>The paths of all files and subfolders in the folder, excluding the folder itself.</summary>
     public IEnumerable<string> All => Find(_folder, ["-depth", "-mindepth", "1", "-printf", @"%P\0"]);
 
-    /// <param name="path">Relative to the folder. File names are arbitrary bytes, so each character stands for one byte. A path
-    /// that no longer exists is ignored.</param>
+    /// <param name="path">
+    /// The file's path, relative to the folder. File names are arbitrary bytes, so each character stands for one byte. A path
+    /// that no longer exists is ignored.
+    /// </param>
     /// <exception cref="IOException">chown failed.</exception>
     public void Chown(string path, uint user, uint group)
     {

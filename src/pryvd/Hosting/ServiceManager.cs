@@ -52,7 +52,8 @@ public sealed class ServiceManager
     public void Status(string status) => Send($"STATUS={OneLine(status)}");
 
     /// <summary>
-    /// Reports that a reload has started; <see cref="Ready"/> ends it. Type=notify-reload requires the timestamp.
+    /// Tells systemd that a configuration reload has started. <see cref="Ready"/> reports its end. The message includes a
+    /// timestamp, which Type=notify-reload requires.
     /// </summary>
     public void Reloading() => Send($"RELOADING=1\nMONOTONIC_USEC={MonotonicMicroseconds()}");
 
@@ -64,7 +65,7 @@ public sealed class ServiceManager
     /// <summary>
     /// Sends watchdog pings until disposed, as long as the daemon is alive. Without them systemd restarts the daemon.
     /// </summary>
-    /// <param name="isAlive">Must return immediately.</param>
+    /// <param name="isAlive">Returns whether the daemon is working. The function must not block.</param>
     public IDisposable? StartWatchdog(Func<bool> isAlive, TimeProvider clock) =>
         IsEnabled && WatchdogInterval is { } interval
             ? clock.CreateTimer(_ => PingWatchdog(isAlive), null, TimeSpan.Zero, interval)
@@ -93,7 +94,7 @@ public sealed class ServiceManager
         }
     }
 
-    // Stopwatch counts CLOCK_MONOTONIC on Linux.
+    // Returns CLOCK_MONOTONIC in microseconds. On Linux, Stopwatch reads that clock.
     private static long MonotonicMicroseconds() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / MicrosecondsPerSecond);
 
     private static string OneLine(string text)

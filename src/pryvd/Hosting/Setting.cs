@@ -6,5 +6,7 @@ namespace Pryvd.Hosting;
 public sealed record Setting(string Key, IReadOnlyList<SettingItem> Items);
 
 /// <summary>One value as it was written.</summary>
-/// <param name="Where">Its origin, for messages: file, line and column, or the flag, or the variable.</param>
+/// <param name="Where">
+/// The origin of the value, for error messages: a file with line and column, a command-line flag, or an environment variable.
+/// </param>
 public sealed record SettingItem(string Text, string Where);

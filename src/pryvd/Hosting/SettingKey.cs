@@ -1,8 +1,8 @@
 namespace Pryvd.Hosting;
 
 /// <summary>Describes one setting. Its flag and its environment variable are derived from its key.</summary>
-/// <param name="Key">As in the file, for example data_dir.</param>
-/// <param name="Kind">Whether it takes one value or several.</param>
+/// <param name="Key">The setting's name as written in the configuration file, for example data_dir.</param>
+/// <param name="Kind">Whether the setting takes one value or several.</param>
 /// <param name="Help">One line for --help.</param>
 /// <param name="FlagName">Overrides the flag name, for example --tag for the key tags.</param>
 public sealed record SettingKey(string Key, SettingKind Kind, string Help, string? FlagName = null)

@@ -5,8 +5,8 @@ namespace Pryvd.Hosting;
 
 /// <summary>
 /// Manages the file of the local socket. A lock file next to it distinguishes a running daemon from a killed one that left its
-/// socket behind. The socket is bound under a temporary name, given its mode and group, and only then renamed, so that its
-/// permissions are never too wide.
+/// socket behind. The socket is bound under a temporary name and renamed only after its mode and group are set. Its permissions
+/// are therefore never too wide.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class SocketFile : IDisposable

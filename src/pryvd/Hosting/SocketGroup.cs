@@ -17,7 +17,7 @@ internal static class SocketGroup
     {
         lock (OneAtATime)
         {
-            // struct group begins with two pointers (name, password); the number follows.
+            // The C struct group begins with two pointers (name and password), followed by the gid.
             var record = Libc.FindGroup(name);
             return record == 0 ? null : (uint)Marshal.ReadInt32(record, 2 * nint.Size);
         }

@@ -12,7 +12,7 @@ namespace Pryvd.Hosting;
 [SupportedOSPlatform("linux")]
 internal static class Subvolumes
 {
-    // Requests from linux/btrfs.h. Each takes a struct of 4,096 bytes.
+    // The ioctl request codes from linux/btrfs.h. Each request takes a struct of 4,096 bytes.
     private const uint SnapshotRequest = 0x50009401;
     private const uint CreateRequest = 0x5000940e;
     private const uint DeleteRequest = 0x5000940f;
@@ -27,7 +27,7 @@ internal static class Subvolumes
         FileStat.FromPath(folder) is { IsFolder: true, Inode: RootInode } && FileSystem.KindOf(folder) == FileSystemKind.Btrfs;
 
     /// <summary>Like <see cref="DurableFile.CreateFolder"/>, but a new folder on Btrfs is a subvolume.</summary>
-    /// <remarks>If the parent does not exist yet, the folder is a plain one.</remarks>
+    /// <remarks>If the parent folder does not exist yet, an ordinary folder is created instead of a subvolume.</remarks>
     public static void CreateFolder(string folder)
     {
         if (!Path.Exists(folder) && TryRequest(CreateRequest, folder, source: null))
@@ -77,7 +77,7 @@ internal static class Subvolumes
         return Libc.Ioctl(subvolume, ListChildrenRequest, argument) != 0 || argument[ChildCountOffset] > 0;
     }
 
-    /// <summary>Sends a request with a struct btrfs_ioctl_vol_args to the parent of the path.</summary>
+    /// <summary>Sends a Btrfs ioctl request, with a struct btrfs_ioctl_vol_args, to the parent folder of the path.</summary>
     private static bool TryRequest(uint request, string path, SafeFileHandle? source)
     {
         using var parent = Libc.Open(Path.GetDirectoryName(Path.GetFullPath(path))!, Libc.CloseOnExec);

@@ -34,6 +34,6 @@ public sealed class AuthorityFingerprint : IEquatable<AuthorityFingerprint>
 
     public override int GetHashCode() => BitConverter.ToInt32(_bytes);
 
-    /// <summary>43 characters of URL-safe base64.</summary>
+    /// <summary>Formats the fingerprint as 43 characters of URL-safe base64.</summary>
     public override string ToString() => Base64Url.EncodeToString(_bytes);
 }

@@ -12,9 +12,9 @@ internal static class CertificateProfile
 
     private const string EcPublicKey = "1.2.840.10045.2.1";
 
-    // OID of a private extension that embeds the CA certificate in every node certificate. .NET omits a self-signed root from the
-    // TLS handshake, but a joining node knows only the root's fingerprint and needs the certificate to verify the signature. OIDs
-    // under 2.25 are derived from a UUID and need no registration.
+    // OID of a private extension that embeds the CA certificate in every node certificate. A joining node knows only the CA's
+    // fingerprint, and needs the CA certificate to verify the signature. The TLS handshake does not deliver it, because .NET
+    // omits a self-signed root. OIDs under 2.25 are derived from a UUID and need no registration.
     private const string CarriedAuthority = "2.25.247413640178713098114236874226530942573";
 
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
@@ -46,7 +46,10 @@ internal static class CertificateProfile
         extensions.Add(new X509Extension(CarriedAuthority, authority.RawData, false));
     }
 
-    /// <summary>The URIs among the subject alternative names; none when there are no such names or they are malformed.</summary>
+    /// <summary>
+    /// Returns the URIs among the certificate's subject alternative names. Returns an empty list if there are no such names or
+    /// they are malformed.
+    /// </summary>
     public static IReadOnlyList<string> Uris(X509Certificate2 certificate)
     {
         var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().FirstOrDefault();
@@ -61,7 +64,8 @@ internal static class CertificateProfile
     }
 
     /// <summary>
-    /// Returns the serial number in the format of the replicated state, because revocation compares it as text.
+    /// Returns the serial number in the format used in the cluster state, because the revocation check compares serial numbers as
+    /// text.
     /// </summary>
     public static string SerialOf(X509Certificate2 certificate) => certificate.SerialNumber.ToLowerInvariant();
 

@@ -1,8 +1,8 @@
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The subject of a certificate: a node of a cluster. Both ids are valid DNS labels of 1 to 63 lower-case letters, digits and
-/// hyphens, because the node id is also the certificate's DNS name.
+/// The subject of a node certificate: a cluster id and a node id. Both ids are valid DNS labels of 1 to 63 lower-case letters,
+/// digits and hyphens, because the node id is also the certificate's DNS name.
 /// </summary>
 public sealed record CertifiedName
 {
@@ -34,7 +34,7 @@ public sealed record CertifiedName
     /// <summary>Returns the URI in the CA certificate: pryvd://CLUSTER_ID/authority.</summary>
     public static string AuthorityUri(string clusterId) => Scheme + clusterId + AuthorityPart;
 
-    /// <summary>Reads <see cref="Uri"/>; null when the text is anything else.</summary>
+    /// <summary>Parses a URI in the format of <see cref="Uri"/>. Returns null for any other text.</summary>
     public static CertifiedName? Parse(string uri)
     {
         var segments = uri.StartsWith(Scheme, StringComparison.Ordinal) ? uri[Scheme.Length..].Split(NodePart) : [];

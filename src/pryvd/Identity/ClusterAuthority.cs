@@ -16,8 +16,8 @@ public sealed class ClusterAuthority : IDisposable
     private const int SerialBytes = 16;
     private const int MaxClusterNameLength = 50;
 
-    // Until 0.6: certificates are backdated, because nodes of release 0.1 reject a certificate that is not yet valid, and a
-    // node's clock may be behind the issuer's.
+    // How far the start of a certificate's validity is moved into the past. Until 0.6: this is needed because nodes of release
+    // 0.1 reject a certificate that is not yet valid, and a node's clock may be behind the issuer's.
     private static readonly TimeSpan Backdating = TimeSpan.FromDays(15);
 
     private readonly ECDsa _key;
@@ -131,8 +131,8 @@ public sealed class ClusterAuthority : IDisposable
         var request = new CertificateRequest(subject.Build(), publicKey, HashAlgorithmName.SHA256);
         CertificateProfile.AddForNode(request, name, Certificate);
 
-        // The certificate may deliberately be valid outside the validity period of the CA certificate. The CA's dates are
-        // permanently wrong if the cluster was created with a wrong clock.
+        // The node certificate is deliberately not limited to the validity period of the CA certificate. The CA's dates are
+        // permanently wrong if the cluster was created while the clock was wrong.
         return request.Create(
             Certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(_key),
@@ -150,7 +150,8 @@ public sealed class ClusterAuthority : IDisposable
         }
     }
 
-    // 16 random bytes; the two leading bits make it positive and of full length (RFC 5280, 4.1.2.2).
+    // Creates a serial number of 16 random bytes. The two leading bits are fixed, so that the number is positive and always has
+    // the full length (RFC 5280, 4.1.2.2).
     private static byte[] NewSerial()
     {
         var serial = RandomNumberGenerator.GetBytes(SerialBytes);
@@ -161,7 +162,7 @@ public sealed class ClusterAuthority : IDisposable
 
 /// <summary>A node certificate as issued by the authority.</summary>
 /// <param name="Der">The DER-encoded certificate.</param>
-/// <param name="Serial">In lower-case hexadecimal, as used for revocation.</param>
+/// <param name="Serial">The certificate's serial number in lower-case hexadecimal, as used for revocation.</param>
 /// <param name="KeyHash">SHA-256 of the certified public key.</param>
 /// <param name="NotAfter">After this time, the certificate can only be used to request a new one.</param>
 public sealed record IssuedCertificate(byte[] Der, string Serial, byte[] KeyHash, DateTimeOffset NotAfter);

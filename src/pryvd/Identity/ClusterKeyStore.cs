@@ -7,7 +7,7 @@ namespace Pryvd.Identity;
 /// </summary>
 public sealed class ClusterKeyStore(string path)
 {
-    // This file is written last, so its presence implies that ca.key exists too.
+    // The path of the cluster's encryption key. This file is written last, so its presence implies that ca.key exists too.
     private readonly string _sealingPath = Path.Combine(path, "cluster-sealing.key");
     private readonly string _authorityPath = Path.Combine(path, "ca.key");
 
@@ -25,7 +25,7 @@ public sealed class ClusterKeyStore(string path)
         KeyFile.Write(_sealingPath, keys.SealingKey);
     }
 
-    /// <exception cref="IdentityException">A file is missing, damaged or open to others.</exception>
+    /// <exception cref="IdentityException">A key file is missing, damaged, or accessible to other users.</exception>
     public ClusterKeys Load() => new(KeyFile.ReadKey(_authorityPath), KeyFile.Read(_sealingPath));
 
     /// <summary>Deletes the keys when this node is no longer a voter.</summary>

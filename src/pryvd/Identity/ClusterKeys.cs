@@ -14,9 +14,11 @@ public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
 
     public ReadOnlySpan<byte> SealingKey => sealingKey;
 
-    /// <summary>Encrypts both keys for the operator's recovery key.</summary>
-    /// <param name="recoveryKey">SubjectPublicKeyInfo, as recorded by the cluster's first command.</param>
-    /// <param name="clusterId">The keys can be unwrapped only for this cluster.</param>
+    /// <summary>Encrypts both cluster keys so that only the operator's recovery key can decrypt them.</summary>
+    /// <param name="recoveryKey">
+    /// The public part of the recovery key (SubjectPublicKeyInfo), as recorded when the cluster was created.
+    /// </param>
+    /// <param name="clusterId">The cluster's id. Decryption succeeds only with the same id.</param>
     /// <exception cref="SealException">The recovery key is not a P-256 key.</exception>
     public byte[] WrapFor(ReadOnlySpan<byte> recoveryKey, string clusterId)
     {

@@ -22,7 +22,7 @@ public sealed class ClusterSealer : IDisposable
     private readonly byte[] _key;
     private readonly byte[] _keyId;
 
-    /// <param name="key">The cluster's sealing key, 32 bytes; copied.</param>
+    /// <param name="key">The cluster's 32-byte key for encrypting secrets. The bytes are copied.</param>
     /// <exception cref="IdentityException">The key is not 32 bytes long.</exception>
     public ClusterSealer(ReadOnlySpan<byte> key)
     {
@@ -48,8 +48,9 @@ public sealed class ClusterSealer : IDisposable
         return SealBox.Seal([SealBox.Version, Kind, .. _keyId, .. salt], new KeyDerivation(_key, salt, Info), plaintext, context);
     }
 
-    /// <exception cref="SealException">The envelope is truncated, modified, or sealed under another key or for another
-    /// variable.</exception>
+    /// <exception cref="SealException">
+    /// The encrypted value is truncated or modified, or was encrypted with another key or for another variable.
+    /// </exception>
     public byte[] Open(ReadOnlySpan<byte> envelope, SealContext context)
     {
         SealBox.RequireEnvelope(envelope, HeaderBytes, Kind);

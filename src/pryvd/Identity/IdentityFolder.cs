@@ -39,7 +39,10 @@ public sealed class IdentityFolder(string path)
     public ECDiffieHellman SealingKey() =>
         PrivateKeys.ReadAgreement(ReadOrCreate(SealingKeyPath, CreateAgreementKey), SealingKeyPath);
 
-    /// <summary>Completes an init or a join; the certificate must be for <see cref="NextKey"/>.</summary>
+    /// <summary>
+    /// Stores the certificates and the cluster file, which completes an init or a join. The certificate must have been issued for
+    /// <see cref="NextKey"/>.
+    /// </summary>
     public void Install(ClusterFile cluster, byte[] certificate, byte[] authority)
     {
         using var sealing = SealingKey();

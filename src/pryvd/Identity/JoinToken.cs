@@ -47,13 +47,17 @@ public sealed class JoinToken
         );
 
     /// <summary>Derives the token from a request id, so that any voter that answers a retry produces the same token.</summary>
-    /// <param name="clusterKey">The cluster's sealing key. Without it, the request id reveals nothing about the token.</param>
-    /// <param name="requestId">Random, so each request has its own token.</param>
+    /// <param name="clusterKey">
+    /// The cluster's secret encryption key. Without this key, the request id reveals nothing about the token.
+    /// </param>
+    /// <param name="requestId">
+    /// The id of the request that creates the token. The id is random, so each request gets a different token.
+    /// </param>
     public static JoinToken Derive(AuthorityFingerprint authority, ReadOnlySpan<byte> clusterKey, string requestId)
     {
         var bytes = new KeyDerivation(clusterKey, Encoding.ASCII.GetBytes(requestId), Info).Derive(IdLength + SecretBytes);
 
-        // The alphabet has 32 characters, so every remainder is as likely as any other.
+        // The alphabet has 32 characters, which divides 256, so the modulo makes every character equally likely.
         var id = Array.ConvertAll(bytes[..IdLength], b => IdAlphabet[b % IdAlphabet.Length]);
         return new JoinToken(new string(id), Base64Url.EncodeToString(bytes.AsSpan(IdLength)), authority);
     }

@@ -13,7 +13,9 @@ public sealed class NodeCertificateRequest
 
     public PublicKey PublicKey { get; }
 
-    /// <summary>SHA-256 of the public key (SubjectPublicKeyInfo). A token is bound to this hash at its first use.</summary>
+    /// <summary>
+    /// SHA-256 of the public key (SubjectPublicKeyInfo). A join token is bound to this hash when it is first used.
+    /// </summary>
     public byte[] KeyHash => SHA256.HashData(PublicKey.ExportSubjectPublicKeyInfo());
 
     /// <summary>Creates a request that only proves possession of the key. The authority assigns the names.</summary>

@@ -113,7 +113,7 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
 }
 
 /// <summary>The result of validating a peer's certificate.</summary>
-/// <param name="Name">The node that the certificate names, or null if validation failed before that could be trusted.</param>
+/// <param name="Name">The node that the certificate names, or null if validation failed before the name could be trusted.</param>
 /// <param name="Serial">Serial number in lower-case hexadecimal, for the log and for revocation.</param>
 /// <param name="Reason">One sentence for the log: what was found, and what to do.</param>
 public sealed record PeerCheck(PeerVerdict Verdict, CertifiedName? Name, string? Serial, string Reason)

@@ -5,14 +5,15 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// TLS between nodes: version 1.3 only, and no session resumption, which could outlast a revocation. Peers are identified by
-/// certificate, never by host name, because SocketsHttpHandler overwrites TargetHost with the URI's host.
+/// TLS settings for connections between nodes. Only TLS 1.3 is allowed. Session resumption is off, because a session could
+/// outlast the revocation of a certificate. Peers are identified by certificate and never by host name, because
+/// SocketsHttpHandler overwrites TargetHost with the URI's host.
 /// </summary>
 public static class PeerTls
 {
     /// <summary>
-    /// Options for the peer port. A client certificate is requested but optional, because joining nodes have none, so every call
-    /// must check it again with <see cref="PeerCertificates.CheckClient"/>.
+    /// TLS options for the port on which other nodes connect. A client certificate is requested but optional, because joining
+    /// nodes have none. Every call must therefore check the certificate again with <see cref="PeerCertificates.CheckClient"/>.
     /// </summary>
     /// <param name="own">This node's certificate with its key.</param>
     /// <param name="onRejected">Called for each rejected peer, for the security log.</param>

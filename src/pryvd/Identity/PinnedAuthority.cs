@@ -5,8 +5,8 @@ namespace Pryvd.Identity;
 
 /// <summary>
 /// Verifies the server for a joining node, which has only a token. The server's certificate embeds the CA certificate, whose
-/// fingerprint must match the token. Normal peer validation follows. The certificate must also be unexpired: a joining node has
-/// no revocation list, so a removed node could otherwise steal tokens forever.
+/// fingerprint must match the token. Normal peer validation follows. The certificate must also be unexpired, because a joining
+/// node has no revocation list. Without that check, a removed node could pose as the cluster and steal tokens forever.
 /// </summary>
 public static class PinnedAuthority
 {

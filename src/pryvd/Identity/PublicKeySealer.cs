@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Encrypts for the holder of one private key (ECIES): an ephemeral P-256 key agrees on a secret with the receiver's public key.
-/// Envelope: version ‖ kind ‖ ephemeral public point (65) ‖ ciphertext ‖ tag. Sealing needs only the public key, so an envelope
-/// does not authenticate its sender.
+/// Encrypts data for the holder of one private key (ECIES). The shared secret is derived from an ephemeral P-256 key and the
+/// receiver's public key. Format: version ‖ kind ‖ ephemeral public point (65 bytes) ‖ ciphertext ‖ tag. Encryption needs only
+/// the public key, so the result does not authenticate its sender.
 /// </summary>
 public static class PublicKeySealer
 {
@@ -17,9 +17,9 @@ public static class PublicKeySealer
 
     private static ReadOnlySpan<byte> Info => "pryvd seal for one key v1"u8;
 
-    /// <summary>Seals up to 1 MiB for the holder of a P-256 key.</summary>
+    /// <summary>Encrypts up to 1 MiB for the holder of a P-256 private key.</summary>
     /// <param name="publicKey">SubjectPublicKeyInfo of the receiver.</param>
-    /// <param name="context">The same context is required to open the envelope.</param>
+    /// <param name="context">Associated data. Decryption requires the same context.</param>
     /// <exception cref="SealException">The key is not a P-256 key, or the plaintext is too large.</exception>
     public static byte[] SealFor(ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> plaintext, SealContext context)
     {
@@ -37,7 +37,9 @@ public static class PublicKeySealer
         }
     }
 
-    /// <exception cref="SealException">The envelope is truncated, modified, or for another key or context.</exception>
+    /// <exception cref="SealException">
+    /// The encrypted data is truncated or modified, or was encrypted for another key or context.
+    /// </exception>
     public static byte[] Open(ECDiffieHellman privateKey, ReadOnlySpan<byte> envelope, SealContext context)
     {
         SealBox.RequireEnvelope(envelope, HeaderBytes, Kind);

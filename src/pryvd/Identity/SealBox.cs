@@ -65,7 +65,7 @@ internal static class SealBox
         }
     }
 
-    /// <summary>Validates the size, version and kind of an envelope before any key is used.</summary>
+    /// <summary>Validates the size, format version and kind of an encrypted value before any key is used.</summary>
     public static void RequireEnvelope(ReadOnlySpan<byte> envelope, int headerBytes, byte kind)
     {
         RequireBounded(envelope.Length, headerBytes + MaxPlaintext + TagBytes);
@@ -105,16 +105,16 @@ internal static class SealBox
     }
 }
 
-/// <summary>Why sealing or opening failed.</summary>
+/// <summary>Why encryption or decryption failed.</summary>
 public enum SealFault
 {
-    /// <summary>The envelope is shorter than its header and tag.</summary>
+    /// <summary>The encrypted value is shorter than its header and authentication tag.</summary>
     Truncated,
 
-    /// <summary>The envelope has an unexpected version or kind.</summary>
+    /// <summary>The encrypted value has an unexpected format version or kind.</summary>
     Unknown,
 
-    /// <summary>The value was sealed with a different key.</summary>
+    /// <summary>The value was encrypted with a different key.</summary>
     OtherKey,
 
     /// <summary>The encrypted data was modified, or was decrypted with the wrong context or private key.</summary>
@@ -127,7 +127,7 @@ public enum SealFault
     BadKey,
 }
 
-/// <summary>Sealing or opening failed. The message never contains any of the content.</summary>
+/// <summary>Encryption or decryption failed. The message never contains any of the content.</summary>
 public sealed class SealException(SealFault fault, string message, Exception? inner = null) : Exception(message, inner)
 {
     public SealFault Fault { get; } = fault;

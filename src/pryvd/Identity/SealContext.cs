@@ -16,11 +16,12 @@ public sealed class SealContext
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
     /// <summary>
-    /// Returns the encryption context for a variable, so that its value cannot be decrypted under another key or scope.
+    /// Returns the encryption context for a variable, so that its encrypted value cannot be decrypted as the value of another
+    /// variable or scope.
     /// </summary>
     public static SealContext Variable(string scope, string key) => new("variable", scope, key);
 
-    /// <summary>The context of a secret that is sent to one node for one purpose.</summary>
+    /// <summary>Returns the encryption context for a secret that is sent to one node for one purpose.</summary>
     public static SealContext ForNode(CertifiedName node, string purpose) => new("node", node.Uri, purpose);
 
     /// <summary>Returns the context for encrypting the cluster keys with the recovery key.</summary>

@@ -3,13 +3,17 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>Checks a PEM text with a certificate, its chain and its key, before a web server has to load it.</summary>
+/// <summary>
+/// Checks a PEM text that contains a certificate, its chain and its key, so that errors are found before a web server loads it.
+/// </summary>
 public static class ServerPem
 {
     private const string RsaOid = "1.2.840.113549.1.1.1";
     private const string EcOid = "1.2.840.10045.2.1";
 
-    /// <summary>OpenSSL refuses shorter keys at the security level of current distributions.</summary>
+    /// <summary>
+    /// Minimum size of an RSA key. OpenSSL refuses shorter keys at the default security level of current Linux distributions.
+    /// </summary>
     private const int MinRsaBits = 2048;
 
     /// <summary>Returns why a web server could not use the text, or null if it can.</summary>

@@ -12,8 +12,10 @@ internal static class SharedCertificate
     private const int ValidYears = 100;
 
     /// <summary>Returns the certificate and its key as one PEM text.</summary>
-    /// <param name="name">The host name for which it is valid.</param>
-    /// <param name="now">Validity starts a day earlier, for machines whose clocks are behind.</param>
+    /// <param name="name">The host name for which the certificate is valid.</param>
+    /// <param name="now">
+    /// The current time. The certificate's validity starts a day earlier, for machines whose clocks are behind.
+    /// </param>
     public static string Create(string name, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -21,7 +23,7 @@ internal static class SharedCertificate
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(name);
 
-        // Strict programs accept only a CA certificate as a trust anchor.
+        // Mark the certificate as a CA certificate, because some programs accept only a CA certificate as a trust anchor.
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign, true)

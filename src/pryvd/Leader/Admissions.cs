@@ -25,7 +25,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
 {
     private static readonly TimeSpan MinLeadershipTime = TimeSpan.FromSeconds(2);
 
-    // Admissions run one at a time, or two could both take the last free member slot.
+    // Makes node admissions run one at a time. Otherwise two joining nodes could both take the last free slot for a Raft member.
     private readonly SemaphoreSlim _lock = new(1);
 
     public void Register(LeaderCalls leader)
@@ -66,8 +66,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
 
         if (record.Group == DaemonOptions.DefaultGroup && state.Commissioned.ContainsKey(record.Name))
         {
-            // Use the node group that the cluster has stored for this node name if the node reports the default group. A node
-            // reports the default when no group is configured.
+            // A node without a configured group reports the default group. In that case, use the group that the cluster has
+            // stored for this node name.
             record.Group = state.Commissioned[record.Name].Group is { Length: > 0 } remembered ? remembered : record.Group;
         }
 
@@ -210,7 +210,10 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             select (assignment.Instance, copy!.SnapshotTimeMs)
         ).ToDictionary(item => $"{item.Instance}", item => item.SnapshotTimeMs);
 
-    /// <summary>Tags stored for the node's name take precedence over those that the node reports.</summary>
+    /// <summary>
+    /// Whether the node has the manager role. Tags that the cluster has stored for the node's name take precedence over tags that
+    /// the node reports.
+    /// </summary>
     private static bool IsManager(ClusterState state, NodeRecord record) =>
         Duties.Has(
             TagSet.From(record.Tags),

@@ -10,7 +10,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Starts a backup of everything in the cluster when the backup schedule is due.</summary>
+/// <summary>Starts a backup of the whole cluster when the backup schedule says that one is due.</summary>
 internal sealed class BackupScheduler(MemberSession session)
 {
     public async Task RunAsync(ClusterState state)

@@ -11,8 +11,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Decommissions nodes that have been dead for longer than the configured time, one at a time. If a node cannot be removed, the
-/// reason is reported once.
+/// Removes nodes from the cluster, one at a time, when they have been dead for longer than the configured time. If a node cannot
+/// be removed, the reason is reported once.
 /// </summary>
 /// <param name="members">Removes the nodes from the cluster.</param>
 /// <param name="unresponsiveFor">Returns the time since a node last reported to this leader, or null while failure detection is
@@ -53,8 +53,8 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
     }
 
     /// <summary>
-    /// Whether the node has been dead for long enough to be retired. The time since the last report is checked first, to avoid
-    /// reading the node's history from disk.
+    /// Whether the node has been dead for long enough to be removed from the cluster. The time since the last report is checked
+    /// first, to avoid reading the node's history from disk.
     /// </summary>
     private bool IsDue(ClusterState state, Node node, int afterMinutes) =>
         unresponsiveFor(node.Id) is { } unresponsive

@@ -12,8 +12,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Polls the discovery sources for machines, records changes, and commissions the machines that match a rule. A slow discovery
-/// source does not delay other tasks.
+/// Polls the discovery sources for machines and records changes. Machines that match a commissioning rule are commissioned
+/// automatically. A slow discovery source does not delay other tasks.
 /// </summary>
 internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
 {
@@ -65,7 +65,7 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
         }
         catch (NotLeaderException)
         {
-            // The next leader polls the discovery source as soon as it is elected.
+            // The result of this poll is dropped. The next leader polls the discovery source again as soon as it is elected.
         }
         catch (RpcException rejection)
         {

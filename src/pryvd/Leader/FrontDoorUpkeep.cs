@@ -21,7 +21,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Initial delay before rechecking a host name that does not point to the proxies. The delay doubles with each retry.
+    /// Initial delay before checking a host name again whose DNS record does not point to the cluster's proxies. The delay
+    /// doubles with each retry.
     /// </summary>
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(20);
 
@@ -68,8 +69,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
 
     private async Task UpgradeAsync(ClusterState state, List<Component> components, string recorded)
     {
-        // While nodes run different pryvd versions, each new leader would replace the HTTPS components with its own built-in
-        // version.
+        // Do not upgrade the HTTPS components while nodes run different pryvd versions. Otherwise each new leader would replace
+        // the components with its own built-in version.
         var builtIn = FrontDoorFile.Fingerprint(BuiltInSpecs.Value);
         if (recorded == builtIn || state.Nodes.Active.Any(node => node.Version != LocalNodeInfo.Version))
         {
@@ -94,8 +95,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
             await ProposeAsync(cause, envelope => envelope.PutComponent = new PutComponent { Writes = { writes } });
         }
 
-        // Record the new fingerprint. If the update fails and is rolled back, the components no longer match the fingerprint,
-        // which prevents another attempt.
+        // Record the fingerprint of the new component specs. If the update fails and is rolled back, the components no longer
+        // match this fingerprint, so the upgrade is not attempted again.
         var record = new VarWrite
         {
             Scope = VarScope.Cluster.ToString(),

@@ -5,7 +5,8 @@ using Pryv.Consensus.Membership;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Tracks which members store the cluster keys. A member counts from when this leader sends it the keys until it stops voting.
+/// Tracks which Raft members store the cluster keys. A member is added when this leader sends it the keys, and removed when it
+/// stops being a voter.
 /// </summary>
 /// <param name="self">The leader, which always stores the keys.</param>
 internal sealed class KeyHolders(MemberId self)
@@ -16,8 +17,8 @@ internal sealed class KeyHolders(MemberId self)
     public ImmutableHashSet<MemberId> Known { get; private set; } = [];
 
     /// <summary>
-    /// Removes members that stopped voting, because they delete their keys. A new term resets the set, because another leader may
-    /// have changed the voters in between.
+    /// Removes members that are no longer voters, because such members delete their keys. In a new Raft term all other members
+    /// are removed, because another leader may have changed the voters in between.
     /// </summary>
     /// <param name="term">The leader's current term.</param>
     public void Update(Term term, Configuration configuration)

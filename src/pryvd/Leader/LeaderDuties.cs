@@ -18,8 +18,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's periodic housekeeping. It proposes the bootstrap command, starts new epochs, sends the cluster keys to future
-/// voters, marks nodes ready, expires unfinished joins and updates the cluster version. Each task reads the current state.
+/// The leader's periodic housekeeping. It proposes a new cluster's first command, and starts a new epoch after a recovery. It
+/// also sends the cluster keys to future voters, marks nodes ready, expires unfinished joins and updates the cluster version.
+/// Each task reads the current state.
 /// </summary>
 internal sealed class LeaderDuties(
     NodeHost host,
@@ -146,8 +147,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Sets the cluster time back if the nodes' clocks are far behind it. New commands use the corrected time immediately; the
-    /// state changes when the SetTimeBack command is applied.
+    /// Sets the cluster time back if the nodes' clocks are far behind it. New commands use the corrected time immediately. The
+    /// time stored in the cluster state changes when the SetTimeBack command is applied.
     /// </summary>
     private async Task SetTimeBackAsync(ClusterState state)
     {
@@ -194,8 +195,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// After a recovery or restore, the log's epoch is ahead of the state's. This updates the state's epoch and records this
-    /// node's new member id.
+    /// After a cluster recovery or restore, the Raft log is in a newer epoch than the cluster state. This method updates the
+    /// epoch in the state and records this node's new Raft member id.
     /// </summary>
     private async Task BeginEpochAsync(ClusterState state, ClusterInfo cluster)
     {
@@ -327,7 +328,7 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Updates the Raft configuration from the node records. Applies address changes, and takes the vote from nodes that no
+    /// Updates the Raft configuration from the node records. Applies address changes, and makes nodes non-voting if they no
     /// longer have the manager role.
     /// </summary>
     private async Task SyncMembersAsync(ClusterState state)
@@ -365,13 +366,13 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Finishes removals that a previous leader left incomplete: nodes that are being decommissioned, and members whose node is
-    /// gone.
+    /// Finishes removals that a previous leader left incomplete. These are nodes that are being decommissioned, and Raft members
+    /// whose node is no longer in the cluster.
     /// </summary>
     private async Task RemoveDepartedMembersAsync()
     {
-        // Read the members before the state, because a node that is admitted concurrently appears in the state before it becomes
-        // a member.
+        // Read the Raft members before the cluster state. A joining node appears in the state before it becomes a member, so in
+        // this order it is never mistaken for a member without a node.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
         foreach (
@@ -410,8 +411,8 @@ internal sealed class LeaderDuties(
 
     /// <summary>
     /// Purges deleted components whose retention period has expired, skipping any that were restored in the meantime. If the
-    /// cluster has applied no command for a long time, the current time is recorded first, because recording it shifts the expiry
-    /// times.
+    /// cluster has applied no command for a long time, a command with the current time is written first. That command postpones
+    /// the expiry times, so that downtime does not count towards the retention period.
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {

@@ -18,7 +18,7 @@ public abstract record LeaderEffect
 
     public sealed record Reply(long Ticket, AgentReportReply Message) : LeaderEffect;
 
-    /// <summary>Rejects a report. The node retries.</summary>
+    /// <summary>Rejects a node's report. The node then sends the report again.</summary>
     public sealed record Refuse(long Ticket, string Reason) : LeaderEffect;
 
     /// <summary>Transfers leadership to another voter, because this node is about to be updated.</summary>

@@ -23,7 +23,7 @@ public abstract record LeaderEvent
     public sealed record Changed(ClusterState State, LogIndex Applied) : LeaderEvent;
 
     /// <summary>A node's report arrived. The node id in the report matches the sender's certificate.</summary>
-    /// <param name="Ticket">Matches the reply to the request.</param>
+    /// <param name="Ticket">An id that associates the leader's reply with this report.</param>
     public sealed record Reported(long Ticket, AgentReport Report) : LeaderEvent;
 
     /// <summary>The result of the leadership check requested by <see cref="LeaderEffect.Confirm"/>.</summary>

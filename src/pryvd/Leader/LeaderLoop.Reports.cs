@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Leader;
 
-/// <summary>Handles node reports and grants leases in the replies (invariant 7).</summary>
+/// <summary>Handles node reports and grants leases in the replies (see invariant 7 in docs/promises.md).</summary>
 public sealed partial class LeaderLoop
 {
     /// <summary>
@@ -151,7 +151,10 @@ public sealed partial class LeaderLoop
         _effects.Add(new LeaderEffect.Reply(waiting.Ticket, reply));
     }
 
-    /// <summary>Returns true if the claimed instance is assigned to the node and no pending decision could reassign it.</summary>
+    /// <summary>
+    /// Returns true if the instance for which a node requests a lease is assigned to that node, and no pending decision could
+    /// reassign it.
+    /// </summary>
     private bool IsValid(Claim claim, NodeId node) =>
         _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment
         && assignment.Node == node

@@ -26,12 +26,12 @@ public sealed partial class LeaderLoop(NodeId self)
     private const int MaxCommandsPerPlan = 20;
 
     /// <summary>
-    /// Maximum time between planner runs while an instance is waiting, so that free resources are rechecked. Also used after an
-    /// instance loses its data or enters a crash loop, because a failover may be needed.
+    /// Maximum time between planner runs while an instance is waiting, so that the planner notices resources that have become
+    /// free. The same interval applies after an instance loses its data or enters a crash loop, because a failover may be needed.
     /// </summary>
     private static readonly TimeSpan BusyPlanInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Maximum time between plans while no instance is waiting.</summary>
+    /// <summary>Maximum time between planner runs while no instance is waiting.</summary>
     private static readonly TimeSpan IdlePlanInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>How often expired leases are removed from the lease table.</summary>
@@ -211,8 +211,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Whether the planner must run again after a state change. Always true if nodes, settings or assignments changed. If only
-    /// instance statuses changed, true only when the last plan is waiting for something.
+    /// Whether the planner must run again after a state change. It must if nodes, settings or assignments changed. If only
+    /// instance statuses changed, it runs again only when the last plan was waiting for something.
     /// </summary>
     private bool AffectsPlan(ClusterState before, ClusterState now) =>
         !ReferenceEquals(before.Nodes, now.Nodes)
@@ -282,8 +282,8 @@ public sealed partial class LeaderLoop(NodeId self)
 
     /// <summary>
     /// Whether all nodes have reported to this leader, or two report intervals have passed. Planning earlier would place all
-    /// instances on the first node to report. The leader also waits for nodes marked dead, because many are still marked dead
-    /// when a whole site boots after a shutdown.
+    /// instances on the first node to report. Nodes that are marked dead are awaited too, because after a shutdown of a whole
+    /// site many booting nodes still have that state.
     /// </summary>
     private bool HaveAllNodesReported() =>
         _now - _leases.LedSince >= 2 * Timing.ReportInterval
@@ -358,8 +358,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Runs an action and reports any exception as a fault. This prevents bad user input from crashing this leader and then each
-    /// of its successors.
+    /// Runs an action and reports any exception as an internal error instead of crashing. Otherwise bad user input could crash
+    /// this leader and then each of its successors.
     /// </summary>
     private void TryDo(string work, Action action)
     {
@@ -408,8 +408,9 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Finishes the pending planner decisions once all their outcomes are in the state. If an outcome is unknown, the decision
-    /// may still be applied. The affected instances then get no leases until a later decision has been applied.
+    /// Stops tracking the planner's proposed decisions once their results have been applied to the state. If a proposal's result
+    /// is unknown, it may still be applied later. The instances that it affects then get no leases until a later decision has
+    /// been applied.
     /// </summary>
     private void SettleDecide()
     {

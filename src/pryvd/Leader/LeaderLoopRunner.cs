@@ -110,7 +110,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             await _inbox.Writer.WriteAsync(new LeaderEvent.Tick());
             await Task.WhenAny(ended, session.IsElected ? Task.Delay(TickInterval) : moved);
 
-            // Uses the duration of the last completed tick: a leader that takes long to plan ticks less often.
+            // Delay the next tick in proportion to the duration of the last one, so that a leader that takes long to plan runs
+            // the planner less often.
             var took = Volatile.Read(ref _lastStepTicks) * 1.0 / Stopwatch.Frequency;
             var rest = TimeSpan.FromSeconds(took * IdleFactor) - Stopwatch.GetElapsedTime(clock);
             if (rest > TimeSpan.Zero)
@@ -154,7 +155,10 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         }
     }
 
-    /// <summary>Refreshes the state in the event at delivery, so that the loop never sees the state go backwards.</summary>
+    /// <summary>
+    /// Replaces the cluster state in an event with the current state just before the event is delivered. The leader loop
+    /// therefore never sees an older state after a newer one.
+    /// </summary>
     private LeaderEvent WithCurrentState(LeaderEvent loopEvent) =>
         loopEvent is LeaderEvent.Confirmed confirmed
             ? confirmed with

@@ -87,8 +87,8 @@ internal sealed class Members(NodeHost host)
     public bool IsLeaving(NodeId node) => _leaving.ContainsKey(node);
 
     /// <summary>
-    /// Waits for the planner to stop the instances whose data is on the leaving node. Once the node is removed, these instances
-    /// may run elsewhere (S7).
+    /// Waits for the planner to stop the instances whose data is on the leaving node. They must stop first, because they may be
+    /// restored on other nodes once the node is removed (promise S7 in docs/promises.md).
     /// </summary>
     private static async Task WaitForInstancesToStopAsync(MemberSession session, NodeId node)
     {
@@ -167,7 +167,8 @@ internal sealed class Members(NodeHost host)
             && node.Member == member.Id
         )
         {
-            // Decommission the node too. Otherwise the node would remain in the ready state without being a Raft member.
+            // Decommission the node as well as removing its Raft member. Otherwise the node would remain in the ready state
+            // without being a member.
             return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor);
         }
 

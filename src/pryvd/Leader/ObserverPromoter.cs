@@ -12,7 +12,10 @@ namespace Pryvd.Leader;
 /// </summary>
 internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop leaderLoop)
 {
-    /// <summary>Matches the time after which autopilot considers a voter dead.</summary>
+    /// <summary>
+    /// Number of Raft ticks without contact after which a member counts as unresponsive. It equals the time after which the
+    /// automatic voter management (autopilot) considers a voter dead.
+    /// </summary>
     private const int DeadTicks = 1000;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
@@ -36,8 +39,8 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
     }
 
     /// <summary>
-    /// Picks the observer from the datacenter with the fewest members, because autopilot spreads voters over datacenters. Ties
-    /// are broken by node id.
+    /// Picks the observer from the datacenter with the fewest Raft members, so that the voters can be spread over the
+    /// datacenters. Ties are broken by node id.
     /// </summary>
     private Node? Choose(ClusterState state)
     {
@@ -51,7 +54,8 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
             || members.Count >= Configuration.MaxMembers
         )
         {
-            // A node that is configured as a member but still runs as an observer was interrupted during its promotion.
+            // No further Raft member is needed or allowed, so only finish an interrupted promotion, if there is one. Such a node
+            // is already in the Raft configuration but still runs as an observer.
             return interrupted;
         }
 

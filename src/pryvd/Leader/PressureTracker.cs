@@ -20,10 +20,10 @@ internal sealed class PressureTracker(TimeSpan minDuration)
 
     private readonly Dictionary<NodeId, long> _since = [];
 
-    /// <summary>Marks a job as a rebalancing move, so that it counts towards the limits.</summary>
+    /// <summary>Flags a job as a rebalancing move, so that it counts towards the limits on such moves.</summary>
     public static Job MarkRebalancing(Job job) => job.With(Rebalancing, true);
 
-    /// <summary>Records which nodes are under pressure.</summary>
+    /// <summary>Records which nodes are short of resources.</summary>
     /// <param name="overloaded">All nodes that are currently short of resources.</param>
     public void Update(IReadOnlyCollection<NodeId> overloaded)
     {

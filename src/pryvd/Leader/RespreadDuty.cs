@@ -14,7 +14,7 @@ namespace Pryvd.Leader;
 /// <param name="input">The planner's view of the cluster, or null while this leader has none yet.</param>
 internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input)
 {
-    /// <summary>Minimum time between checks, because a check classifies all instances.</summary>
+    /// <summary>Minimum time between checks, because each check examines all instances.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>

@@ -65,8 +65,8 @@ internal sealed partial class Backlogs
     }
 
     /// <summary>
-    /// The key under which the systemd journal's send position is stored. It looks like a folder path, but the folder does not
-    /// exist.
+    /// The key under which the position of the last sent systemd journal entry is stored. The key looks like a folder path, but
+    /// the folder does not exist.
     /// </summary>
     private string JournalKey => Path.Combine(_data, "units");
 

@@ -31,8 +31,8 @@ internal static class Collectors
     }
 
     /// <summary>
-    /// Returns the collectors in the order in which a sender tries them. Hashing spreads the senders over the collectors. A node
-    /// is its own last choice, because its logs are needed most when it is down.
+    /// Returns the log collectors in the order in which a sending node tries them. Hashing spreads the senders over the
+    /// collectors. A sender that is itself a collector tries itself last, because its logs are needed most when it is down.
     /// </summary>
     public static IReadOnlyList<Node> InPreferredOrder(ClusterState state, string datacenter, NodeId sender) =>
         [

@@ -19,8 +19,8 @@ public sealed class DaemonLogSink : ILogEventSink, IDisposable
         _data = Path.GetFullPath(data);
         _sink = new(() => new BackgroundSink(new DaemonLogFormatter(), new DaemonLogFiles(_data).Write));
 
-        // Enable the sink if the previous daemon process wrote log files. The first entries are logged before it is known whether
-        // a collector still exists.
+        // Enable the sink if the previous daemon process wrote log files. This is a guess, because the first entries are logged
+        // before it is known whether a log collector still exists.
         IsEnabled = FoldersOf(_data).All(Directory.Exists);
     }
 

@@ -17,8 +17,8 @@ internal sealed class LineMatcher
     private readonly byte[][] _members;
 
     /// <summary>
-    /// Byte patterns for the instance filter; a line must contain at least one. There can be two, because an instance also
-    /// matches the lines of its parts.
+    /// Byte patterns for the instance filter. A matching line must contain at least one of them. There can be two patterns,
+    /// because a filter for an instance also matches the lines of the instance's parts.
     /// </summary>
     private readonly byte[][] _subjects;
     private readonly byte[] _text;

@@ -8,12 +8,14 @@ internal sealed class LogSearch(LogStore store)
 {
     public const int MaxLines = 10_000;
 
-    /// <summary>Large enough for a stored line in which every character is escaped.</summary>
+    /// <summary>Size of the line buffer. It is large enough for a stored line in which every character is escaped.</summary>
     private const int MaxLineBytes = 1 << 20;
     private const int BufferBytes = 256 << 10;
 
-    /// <param name="request">Must have an end time and a line limit.</param>
-    /// <param name="mayRead">See <see cref="LineMatcher"/>.</param>
+    /// <param name="request">The search request, which must have an end time and a line limit.</param>
+    /// <param name="mayRead">
+    /// Returns whether the caller may read the lines of the node with the given name. Passed to <see cref="LineMatcher"/>.
+    /// </param>
     public FoundLogs Find(FindLogsRequest request, Func<string, bool> mayRead, CancellationToken cancel)
     {
         var match = new LineMatcher(request, mayRead);

@@ -56,7 +56,7 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or RpcException)
         {
-            // The next retention check retries.
+            // Ignore the failure. The next periodic check tries again to delete the expired log lines.
         }
     }
 

@@ -65,8 +65,8 @@ internal static class StoredLine
     }
 
     /// <summary>
-    /// Returns the bytes of a JSON property with the given value, for a byte search. The pattern cannot match inside the log
-    /// text, where quotes are escaped.
+    /// Returns the bytes of a JSON property with the given value, for searching stored lines without parsing them. The pattern
+    /// cannot match inside a log message, because quotes are escaped there.
     /// </summary>
     /// <param name="isExact">True to match the whole value, false to match a prefix.</param>
     public static byte[] Member(string name, string value, bool isExact = true) =>

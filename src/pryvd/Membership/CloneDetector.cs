@@ -4,7 +4,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Records the address of a clone of this machine. A clone is detected when it asks whether this node is already running (M14).
+/// Records the address of a cloned machine that has the same node identity as this one. A clone is detected when it asks whether
+/// this node is already running (promise M14 in docs/promises.md).
 /// </summary>
 public sealed class CloneDetector(TimeProvider clock)
 {

@@ -13,14 +13,15 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Checks whether this node's disk was restored from an older image, retrying until the other nodes are reachable. This
-/// complements <see cref="StartCheck"/>, which queries the peers only once so that a node can start and vote without an answer.
+/// Checks whether this node's disk was restored from an older image, retrying until the other nodes are reachable.
+/// <see cref="StartCheck"/> makes the same check at startup, but only once, so that a node can start and vote even if no peer
+/// answers.
 /// </summary>
 internal sealed class DiskVerification(NodeHost host, ClusterSession session, LeaderCalls leaderCalls)
 {
     /// <summary>
-    /// How long an instance without a standby or replica delays its start while the node checks for a restored disk image. An old
-    /// image may contain an instance that has since moved to another node.
+    /// How long the start of an instance without a standby or replica is delayed while the node checks whether its disk was
+    /// restored from an old image. An old image may contain an instance that has since moved to another node.
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
@@ -81,7 +82,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         catch (Exception failure)
             when (failure is OperationCanceledException or TimeoutException or RpcException or SessionException)
         {
-            // A SessionException means that this machine is a clone. DuplicateNodeCheck stops clones.
+            // A SessionException means that this machine is a clone of another node. It is only logged here, because
+            // DuplicateNodeCheck stops clones.
             host.Logger.LogDebug("The disk could not be verified yet: {Reason}", failure.Message);
         }
     }
@@ -121,8 +123,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
     /// <summary>
     /// Whether to keep waiting for a standby node that has not answered and may store newer data. After a full cluster restart,
-    /// such a node often starts a few seconds after the quorum. The wait ends when the leader marks that node as unresponsive, or
-    /// after a timeout.
+    /// such a node often starts a few seconds after the quorum has formed. The wait ends when the leader marks that node as
+    /// unresponsive, or after a timeout.
     /// </summary>
     private bool ShouldWaitForStandbyNodes()
     {
@@ -198,8 +200,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return false;
         }
 
-        // Wait for the next Raft step and check again, because the local log position is published only after acknowledgements
-        // have been sent.
+        // Wait for the next Raft step and check again. This node publishes its log position only after it has acknowledged
+        // entries, so the position may have been briefly behind what the peer saw.
         var answeredAt = Stopwatch.GetTimestamp();
         while (session.LastStepTimestamp <= answeredAt)
         {
@@ -214,7 +216,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         await StartCheck.RequireAloneAsync(session.Context, session.Epoch, proof.Addresses, cancel);
         cancel.ThrowIfCancellationRequested();
 
-        // Rejoin in a separate task. Rejoining stops the current ClusterSession, which must therefore not wait for that task.
+        // Rejoin in a separate task and do not await it. Rejoining stops the current ClusterSession, which would otherwise wait
+        // for itself.
         var error = SessionException.ForOutdatedDisk(host.Folder, State);
         _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, error), CancellationToken.None);
         await session.Ended;

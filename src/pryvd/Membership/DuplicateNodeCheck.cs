@@ -7,8 +7,8 @@ namespace Pryvd.Membership;
 
 /// <summary>
 /// Ensures that a node runs on only one machine. A cloned machine is normally rejected at startup (<see cref="StartCheck"/>).
-/// This class handles clones that could not reach the original at startup. Once the two connect, the machine that is unknown to
-/// the cluster stops.
+/// This class handles clones that could not reach the original at startup. Once the two machines can connect, the one that the
+/// cluster does not know stops.
 /// </summary>
 internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
 {

@@ -8,7 +8,10 @@ public interface IOfflineSnapshots
     /// <summary>Reads the whole snapshot and verifies it.</summary>
     Task<SnapshotSummary> Inspect(string file, CancellationToken stop);
 
-    /// <summary>Restores a snapshot into an empty data folder, as the state of a new epoch.</summary>
+    /// <summary>
+    /// Restores a snapshot into an empty data folder. The restored cluster continues in a new epoch, which separates it from the
+    /// original cluster's members.
+    /// </summary>
     Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop);
 }
 
@@ -16,7 +19,9 @@ public interface IOfflineSnapshots
 /// <param name="File">Path of the snapshot.</param>
 /// <param name="DataDir">An empty folder, or one that does not exist yet.</param>
 /// <param name="IdentityDir">Folder for the node's identity, or null for a folder in <paramref name="DataDir"/>.</param>
-/// <param name="RecoveryKey">Text of the recovery key that init wrote. It decrypts the keys of the certificate authority.</param>
+/// <param name="RecoveryKey">
+/// The text of the recovery key that 'pryvd init' wrote. It decrypts the keys of the certificate authority.
+/// </param>
 /// <param name="Node">Name of the restored node, or null for this machine's name.</param>
 /// <param name="Address">HOST:PORT at which peers reach the node, or null to detect it.</param>
 public sealed record RestoreRequest(
@@ -35,7 +40,7 @@ public sealed record RestoreRequest(
 /// <summary>The result of a restore.</summary>
 /// <param name="Cluster">Name of the cluster.</param>
 /// <param name="Node">Name of the restored node.</param>
-/// <param name="Epoch">The new epoch.</param>
+/// <param name="Epoch">The new epoch of the cluster. The epoch increases with every restore or recovery.</param>
 /// <param name="Index">Log index from which the cluster continues.</param>
 /// <param name="LostNodes">Nodes that must join again.</param>
 public sealed record RestoredState(string Cluster, string Node, long Epoch, long Index, IReadOnlyList<string> LostNodes);
@@ -46,8 +51,8 @@ public sealed record RestoredState(string Cluster, string Node, long Epoch, long
 /// <param name="Epoch">Epoch in which the snapshot was taken.</param>
 /// <param name="Term">Term of the last included log entry.</param>
 /// <param name="Index">Index of the last included log entry.</param>
-/// <param name="ClusterVersion">Lowest daemon version that can read the snapshot.</param>
-/// <param name="Digest">Hash of the rows, as printed by raft digest.</param>
+/// <param name="ClusterVersion">The cluster's command set version, which a daemon must support to read the snapshot.</param>
+/// <param name="Digest">Hash of the cluster state in the snapshot, as printed by 'pryvd raft digest'.</param>
 /// <param name="Bytes">Size of the file.</param>
 /// <param name="Nodes">Number of nodes.</param>
 /// <param name="Vars">Number of variables.</param>

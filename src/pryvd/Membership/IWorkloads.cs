@@ -29,7 +29,8 @@ public interface IWorkloads
     );
 
     /// <summary>
-    /// Stops all instances because the node is leaving its cluster. Call this only after the ClusterSession has ended.
+    /// Stops all instances because the node is leaving its cluster. Call this only after the node has stopped taking part in the
+    /// cluster (its ClusterSession has ended).
     /// </summary>
     Task StopAllRunsAsync();
 

@@ -12,8 +12,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Creates a single-node cluster. The bootstrap command is stored in a file until it is applied, and cluster.json is written
-/// last. After a crash, the node is therefore either in no cluster or completes the setup automatically.
+/// Creates a single-node cluster. The cluster's first command is stored in a file until it is applied, and cluster.json is
+/// written last. After a crash, the node is therefore either in no cluster or completes the setup automatically.
 /// </summary>
 internal static class InitFlow
 {

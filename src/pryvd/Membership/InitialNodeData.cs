@@ -7,12 +7,12 @@ using Pryvd.Sessions.Observer;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Creates the initial data of an admitted node: an empty log for a member, or a marker file for an observer. Everything else is
-/// replicated from peers.
+/// Creates the initial data of a node that the cluster has admitted. A Raft member gets an empty log, and an observer gets a file
+/// that identifies it as an observer. Everything else is replicated from other nodes.
 /// </summary>
 internal static class InitialNodeData
 {
-    /// <summary>Creates the log or the observer marker.</summary>
+    /// <summary>Creates an empty Raft log for a member, or the file that identifies the node as an observer.</summary>
     /// <param name="folder">The node's data folder.</param>
     /// <param name="clusterId">Id of the cluster.</param>
     /// <param name="member">The node's new member id, or empty for an observer.</param>

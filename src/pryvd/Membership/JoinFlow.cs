@@ -12,8 +12,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Joins a cluster with a token. Only a key is stored locally until the leader has admitted the node. A retry with the same token
-/// and key gets the same admission.
+/// Joins a cluster with a token. Until the leader has admitted the node, only the node's private key is stored locally. A retry
+/// with the same token and key gets the same reply from the leader.
 /// </summary>
 internal static class JoinFlow
 {

@@ -13,8 +13,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Dispatches calls that only the leader can answer. On the leader they run locally. Other nodes forward the call unchanged and
-/// retry when leadership changes, always with the same request id, so that the call takes effect once.
+/// Dispatches calls that only the leader can answer. On the leader, the calls run locally. Other nodes forward each call
+/// unchanged and retry it when the leader changes. Retries use the same request id, so that the call takes effect only once.
 /// </summary>
 public sealed class LeaderCalls(NodeHost host)
 {
@@ -33,7 +33,7 @@ public sealed class LeaderCalls(NodeHost host)
 
     /// <summary>
     /// Registers a handler that runs on the leader after a linearizable read barrier. The barrier ensures that this node is still
-    /// the leader and has applied all committed entries (invariant 6).
+    /// the leader and has applied all committed entries (invariant 6 in docs/promises.md).
     /// </summary>
     /// <param name="method">Full name of the method.</param>
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
@@ -50,12 +50,15 @@ public sealed class LeaderCalls(NodeHost host)
         );
 
     /// <summary>
-    /// Registers a leader handler without a read barrier, for a method that needs no state or ensures freshness itself.
+    /// Registers a handler that runs on the leader without first confirming its leadership. Use this for a method that needs no
+    /// cluster state, or that checks for itself that the state is current.
     /// </summary>
     /// <param name="method">Full name of the method.</param>
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
-    /// <param name="runsInline">True if the handler is fast enough to run on the thread that reads forwarded calls, where it delays
-    /// other calls.</param>
+    /// <param name="runsInline">
+    /// True to run the handler directly on the thread that reads forwarded calls. The handler must then be fast, because it
+    /// delays all other forwarded calls.
+    /// </param>
     public void Register<TRequest>(
         string method,
         Func<TRequest, Actor, CancellationToken, Task<IMessage>> handle,
@@ -210,8 +213,8 @@ public sealed class LeaderCalls(NodeHost host)
     }
 
     /// <summary>
-    /// Adds an upgrade hint to an error if the leader runs an older release. Older releases reject unknown features without
-    /// mentioning their version.
+    /// Adds an upgrade hint to an error if the leader runs an older release. An older leader rejects features that it does not
+    /// know, but its error does not say that the release is the cause.
     /// </summary>
     private static string AddUpgradeHint(string message, ClusterSession session, PeerEndpoint leader, StatusCode refused) =>
         refused is StatusCode.InvalidArgument or StatusCode.Unimplemented

@@ -28,9 +28,10 @@ public sealed class NodeHost : IAsyncDisposable
     private readonly Task<NodeIdentity>? _loading;
     private StatePreloader? _preloadedState;
 
-    /// <summary>Creates the host.</summary>
-    /// <param name="workloads">Returns the agent. This is a callback because the agent depends on the host and is created
-    /// later.</param>
+    /// <param name="workloads">
+    /// Returns the agent, which runs this node's instances. This is a callback because the agent depends on this object and is
+    /// created later.
+    /// </param>
     public NodeHost(DaemonOptions options, TimeProvider clock, ILogger logger, Func<IWorkloads> workloads)
     {
         _workloads = workloads;
@@ -45,8 +46,8 @@ public sealed class NodeHost : IAsyncDisposable
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
         if (IdentityFolder.Exists)
         {
-            // The socket accepts requests before the log and state are loaded. Mark an existing cluster node as joining now, so
-            // that it rejects 'pryvd init' during that time.
+            // The local socket accepts requests before the log and state are loaded. If the node already belongs to a cluster,
+            // set its phase to Joining now, so that it rejects 'pryvd init' during that time.
             (Phase, Error) = (NodePhase.Joining, "The daemon is starting and is loading its log and state.");
 
             // Load and verify keys and certificates while the ports are being opened.
@@ -90,12 +91,12 @@ public sealed class NodeHost : IAsyncDisposable
     public string Error { get; private set; } = "";
 
     /// <summary>
-    /// The node's running participation in a cluster, or null if there is none. After a stop with an error, it stays available if
-    /// the state is still readable.
+    /// The object through which the node takes part in its cluster, or null if there is none. If the node stopped with an error,
+    /// the object stays available as long as the cluster state is still readable.
     /// </summary>
     public ClusterSession? Session => _session;
 
-    /// <summary>Null while the node is in no cluster.</summary>
+    /// <summary>The node's keys and certificates, or null while the node is in no cluster.</summary>
     public NodeIdentity? Identity => _session?.Identity ?? _identity;
 
     /// <summary>The condition that impairs this node, such as a full disk, or null.</summary>
@@ -128,7 +129,10 @@ public sealed class NodeHost : IAsyncDisposable
     /// <exception cref="NotLeaderException">The node is not a member.</exception>
     public MemberSession RequireMember() => RequireSession() as MemberSession ?? throw new NotLeaderException();
 
-    /// <summary>Returns the state for stale reads, even if the node has stopped applying commands.</summary>
+    /// <summary>
+    /// Returns the local store of the cluster state, for reads that may be outdated. This works even if the node has stopped
+    /// applying commands.
+    /// </summary>
     public StateStore RequireStore() => _session?.Store ?? RequireSession().Store;
 
     /// <summary>
@@ -156,8 +160,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs a step that changes this node's membership. Steps run one at a time. If a step fails halfway, the node resumes from
-    /// the contents of the data folder.
+    /// Runs an operation that changes this node's membership, such as a join. Only one such operation runs at a time. If it fails
+    /// halfway, the node resumes from the contents of the data folder.
     /// </summary>
     public async Task<T> ChangeAsync<T>(Func<Task<T>> step)
     {
@@ -305,7 +309,7 @@ public sealed class NodeHost : IAsyncDisposable
 
     /// <summary>
     /// Resets this observer after the cluster was recovered or restored. The local state may contain changes that the cluster
-    /// discarded, so it is moved aside and downloaded again.
+    /// discarded, so it is moved to another folder and downloaded again.
     /// </summary>
     internal async Task ResetForNewEpochAsync(ObserverSession session, Epoch epoch)
     {
@@ -400,8 +404,8 @@ public sealed class NodeHost : IAsyncDisposable
         && (hadSession || hadIdentity != IdentityFolder.Exists || (Phase == NodePhase.Joining && !_rejoin.IsRunning));
 
     /// <summary>
-    /// Restarts the ClusterSession that a failed membership change left stopped. Otherwise the node would falsely appear to be
-    /// running. If the restart fails too, the process exits.
+    /// Restarts the node's ClusterSession if a failed membership change left it stopped. Otherwise the node would appear to be
+    /// running without taking part in the cluster. If the restart fails too, the process exits.
     /// </summary>
     private async Task ResumeAfterFailureAsync(Exception failure)
     {
@@ -448,9 +452,9 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the ClusterSession to end and handles the cause. If a command needs a newer version or the state has diverged,
-    /// the daemon stays up to report the error. A TimeoutException is ignored, because it can result from waiting for disk space
-    /// while stopping. Any other failure makes the process exit.
+    /// Waits for the ClusterSession to end and handles the cause. If a command needs a newer pryvd version, or this node's state
+    /// differs from the cluster's, the daemon stays up to report the error. A TimeoutException is ignored, because it can result
+    /// from waiting for disk space while stopping. Any other failure makes the process exit.
     /// </summary>
     private async Task WatchAsync(ClusterSession session)
     {

@@ -72,8 +72,8 @@ internal sealed class NodeInfoReporter(
             session.Context.CountHour();
         }
 
-        // Do not report before the disk is verified. The report would overwrite the cluster's start count for this node, which is
-        // needed to detect an outdated disk.
+        // Do not report until it is verified that this node's disk was not restored from an old image. That check needs the
+        // number of daemon starts that the cluster has recorded for this node, and the report would overwrite it.
         var trustChanged = session.Context.Trust.Changed;
         if (!session.Context.Trust.IsVerified)
         {
@@ -106,8 +106,8 @@ internal sealed class NodeInfoReporter(
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
         if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
         {
-            // Until 0.6: send warnings as tags. Sending them as a list would raise the cluster version and prevent rolling back
-            // the upgrade.
+            // Until 0.6: while the cluster still uses an older command set, send the warnings encoded as tags. Sending them as a
+            // list would raise the cluster's command set version, and the upgrade could then no longer be rolled back.
             (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
         }
 
@@ -133,8 +133,8 @@ internal sealed class NodeInfoReporter(
     }
 
     /// <summary>
-    /// Returns the configured tags plus status tags. One status tag marks a former collector that still stores logs, so that log
-    /// searches include it. Another carries the node's start count.
+    /// Returns the node's configured tags, plus tags that describe its status. One status tag marks a former log collector that
+    /// still stores logs, so that log searches include the node. Another holds the number of times the daemon has started.
     /// </summary>
     private TagSet TagsOf(Node node)
     {
@@ -167,9 +167,9 @@ internal sealed class NodeInfoReporter(
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// Returns the node's disk problem to report, or null until all nodes support such reports. While the kind of problem stays
-    /// the same, its text is refreshed only occasionally. The numbers in the text change constantly, and each update is a cluster
-    /// write.
+    /// Returns the disk problem that the node should report, or null until all nodes support such reports. While the kind of
+    /// problem stays the same, its text is refreshed only occasionally. This limits cluster writes, because the numbers in the
+    /// text change constantly.
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {

@@ -12,8 +12,9 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Inspects and restores snapshots without a daemon. A restore is staged in a subfolder of the target, because the target may be
-/// a mount point, and then moved into place. The node's keys and certificates are written last, so the restore is all or nothing.
+/// Inspects and restores snapshots without a daemon. A restore first writes to a temporary subfolder and then moves the files
+/// into place. The subfolder is inside the target folder, because the target may be a mount point. The node's keys and
+/// certificates are written last, so the restore is all or nothing.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots

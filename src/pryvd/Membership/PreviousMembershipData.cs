@@ -4,7 +4,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>The log and state of a previous membership. They are moved aside, and deleted only on request.</summary>
+/// <summary>
+/// The Raft log and state that remain from this node's previous membership in a cluster. They are moved to a separate folder, and
+/// deleted only on request.
+/// </summary>
 internal static class PreviousMembershipData
 {
     /// <summary>Moves the existing files into a new folder. Returns its path, or null if there was nothing to move.</summary>

@@ -98,8 +98,9 @@ internal static class RecoverFlow
     }
 
     /// <summary>
-    /// Ensures that this node has the cluster's keys, without which it could never admit other nodes. A non-voter has no keys and
-    /// decrypts them with the recovery key. They are stored only if <paramref name="keep"/> is true.
+    /// Ensures that this node has the cluster's keys, without which it could never admit other nodes. A non-voter does not store
+    /// the keys, so they are decrypted with the recovery key. The decrypted keys are saved only if <paramref name="keep"/> is
+    /// true.
     /// </summary>
     /// <exception cref="RpcException">The node has no keys, and the recovery key is missing or wrong.</exception>
     public static void RequireKeys(NodeHost host, MemberSession session, string recoveryText, bool keep)

@@ -28,7 +28,9 @@ internal static class RejoinFlow
 
     /// <summary>Returns when the node has been readmitted and its new data is created.</summary>
     /// <param name="host">This node.</param>
-    /// <param name="diskMs">The cluster time recorded on the disk if the disk is an outdated copy, otherwise 0.</param>
+    /// <param name="diskMs">
+    /// If the node's disk was restored from an old image, the cluster time recorded on that disk. Otherwise 0.
+    /// </param>
     /// <param name="stop">Cancels the rejoin.</param>
     /// <exception cref="SessionException">The cluster no longer knows this node, or the node knows no peers.</exception>
     public static async Task RunAsync(NodeHost host, long diskMs, CancellationToken stop)
@@ -58,8 +60,9 @@ internal static class RejoinFlow
         PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
-            // Copy the start counter that the cluster has recorded for this node. With a lower counter, the disk would be
-            // considered outdated again. An observer needs this because it gets no new member id, which would reset the counter.
+            // Copy the number of daemon starts that the cluster has recorded for this node to the disk. With a lower number, the
+            // disk would again be mistaken for an old image. Only an observer needs this, because a Raft member gets a new member
+            // id, which resets the counter.
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 
@@ -72,8 +75,8 @@ internal static class RejoinFlow
     }
 
     /// <summary>
-    /// Creates the node's new log or observer marker. Retries while the disk is full, because the cluster has already readmitted
-    /// the node.
+    /// Creates the node's new Raft log, or the file that identifies it as an observer. Retries while the disk is full, because
+    /// the cluster has already readmitted the node.
     /// </summary>
     private static async Task CreateAsync(NodeHost host, RejoinReply reply, CancellationToken stop)
     {

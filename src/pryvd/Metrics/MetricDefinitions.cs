@@ -227,7 +227,9 @@ internal static class MetricDefinitions
     private static IEnumerable<Notice> WorstAlerts(MetricSource source) =>
         source.Alerts.DistinctBy(alert => (alert.Code, alert.Subject)).Take(MaxAlerts);
 
-    /// <summary>Sums by route and instance, because two proxies on a node may forward to the same instance.</summary>
+    /// <summary>
+    /// Sums the request counts by route and instance, because two proxies on a node may forward to the same instance.
+    /// </summary>
     private static IEnumerable<(string Host, string Instance, long Requests, long Errors, long Bytes)> Traffic(
         MetricSource source
     ) =>

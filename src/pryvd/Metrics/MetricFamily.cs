@@ -13,7 +13,7 @@ internal enum MetricKind
 /// <summary>A metric at one point in time: its name, its description, and a value for each combination of labels.</summary>
 /// <param name="Name">Follows Prometheus conventions and includes the unit.</param>
 /// <param name="Help">A one-line description.</param>
-/// <param name="Labels">Names of the labels for which the samples have values.</param>
+/// <param name="Labels">The label names. Each sample has one value for each name.</param>
 internal sealed record MetricFamily(
     string Name,
     MetricKind Kind,

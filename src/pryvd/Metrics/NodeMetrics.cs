@@ -22,7 +22,7 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
         }
         catch (StoreException)
         {
-            // The state store is closing or has failed. The metrics that do not depend on it are still valid.
+            // The state store is closing or has failed. Return only the metrics that do not need the store.
             return Read(new MetricSource(host, null, counts, statsd));
         }
     }

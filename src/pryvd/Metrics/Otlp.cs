@@ -52,7 +52,7 @@ internal static class Otlp
         string now
     )
     {
-        // JSON cannot represent infinity or NaN.
+        // Skip infinite and NaN values, because JSON cannot represent them.
         var points = new JsonArray([
             .. family
                 .Samples.Where(sample => double.IsFinite(sample.Value))

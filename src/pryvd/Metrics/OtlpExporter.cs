@@ -1,8 +1,8 @@
 namespace Pryvd.Metrics;
 
 /// <summary>
-/// Periodically pushes metrics to a metrics store. If the store hangs or rejects a push, only those samples are lost, because
-/// counters are cumulative.
+/// Periodically pushes metrics to a metrics store. If the store hangs or rejects a push, only the samples of that push are lost.
+/// Counters are cumulative, so the next push has the correct totals.
 /// </summary>
 internal sealed class OtlpExporter : IAsyncDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class OtlpExporter : IAsyncDisposable
     /// <summary>Starts pushing in the background.</summary>
     /// <param name="metrics">The metrics of this node.</param>
     /// <param name="address">Base URL, as in the OpenTelemetry tools: /v1/metrics is appended.</param>
-    /// <param name="log">Receives the first failure and the recovery.</param>
+    /// <param name="log">Logs the first failed push, and the next push that succeeds.</param>
     /// <param name="clock">Drives the push timer.</param>
     public static OtlpExporter Start(NodeMetrics metrics, Uri address, Serilog.ILogger log, TimeProvider clock) =>
         new(metrics, new Uri($"{address.AbsoluteUri.TrimEnd('/')}/v1/metrics"), log, clock);

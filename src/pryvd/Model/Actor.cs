@@ -1,13 +1,13 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// The originator of a change: the uid and pid of a client of a node's local socket, or the daemon itself (uid -1).
+/// Identifies who made a change: a client of a node's local socket (by uid and pid), or the daemon itself (uid -1).
 /// </summary>
 public sealed record Actor(string Node, int Uid, int Pid)
 {
     /// <summary>
-    /// Name and address of the HTTP client, or empty for other clients. It is persisted only as part of the text that describes
-    /// why a change was made.
+    /// Name and address of the HTTP client, or empty for other clients. This value has no stored field; it is saved only within
+    /// the text that gives the reason for a change.
     /// </summary>
     public string Remote { get; init; } = "";
 

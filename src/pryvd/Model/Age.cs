@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Model;
 
-/// <summary>Formats an age for display, in the largest unit that fits at least twice.</summary>
+/// <summary>Formats an age for display, using the largest unit in which the value is at least 2.</summary>
 public static class Age
 {
     private static readonly (long Ms, string Name)[] Units = [(86_400_000, "days"), (3_600_000, "h"), (60_000, "min")];

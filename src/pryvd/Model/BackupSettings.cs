@@ -26,8 +26,8 @@ public sealed partial record BackupSettings
     public const string Scheduled = "schedule";
 
     /// <summary>
-    /// Marks a backup as possibly inconsistent, because its files changed while they were read. The backup's result starts with
-    /// this text, followed by the reason.
+    /// The text that marks a backup as possibly inconsistent because its files changed while they were read. The result message
+    /// of such a backup starts with this text, followed by the reason.
     /// </summary>
     public const string Torn = "not of one moment, so it may not open";
 
@@ -42,7 +42,9 @@ public sealed partial record BackupSettings
     /// <summary>Default backup schedule of a new repository, so that backups run even if the operator sets no schedule.</summary>
     public const string DefaultSchedule = "0 3 * * *";
 
-    /// <summary>Repository schemes of restic. Any other text before the colon is a node name.</summary>
+    /// <summary>
+    /// The URL schemes that restic supports for repositories. Any other text before the colon is treated as a node name.
+    /// </summary>
     public static readonly IReadOnlyList<string> Schemes =
     [
         "local",
@@ -157,7 +159,8 @@ public sealed partial record BackupSettings
         );
 
     /// <summary>
-    /// Checks only the basic cron syntax, so that all versions reach the same result. The leader interprets the schedule.
+    /// Checks only the basic cron syntax, so that all pryvd versions accept the same values. Only the leader fully parses the
+    /// schedule.
     /// </summary>
     private static bool IsSchedule(string text) =>
         text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length == 5

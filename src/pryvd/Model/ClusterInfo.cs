@@ -25,8 +25,8 @@ public sealed record ClusterInfo
 
     /// <summary>
     /// The previous dead-node timeout in milliseconds if the timeout was recently lowered, otherwise 0. After several changes,
-    /// this is the longest previous value. It stays set while old leases may be valid and nodes may still report at the old
-    /// interval. It is replicated because later leaders need it too.
+    /// this is the longest previous value. The value stays set as long as leases granted under the old timeout may be valid and
+    /// nodes may still report at the old interval. It is replicated because later leaders need it too.
     /// </summary>
     public int PreviousDeadTimeoutMs { get; init; }
 

@@ -10,7 +10,7 @@ namespace Pryvd.Model;
 
 /// <summary>
 /// The in-memory part of the replicated state. It is immutable, so a reader sees a consistent state at one log index. Events,
-/// history and replies are only on disk.
+/// history and the replies to commands are stored only on disk.
 /// </summary>
 public sealed record ClusterState
 {
@@ -35,7 +35,7 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, RevokedCertificate> Revoked { get; init; } =
         ImmutableSortedDictionary.Create<string, RevokedCertificate>(StringComparer.Ordinal);
 
-    /// <summary>The group and tags assigned to node names, by name.</summary>
+    /// <summary>The group and tags that the cluster has assigned to each node, keyed by node name.</summary>
     public ImmutableSortedDictionary<string, Commissioned> Commissioned { get; init; } =
         ImmutableSortedDictionary.Create<string, Commissioned>(StringComparer.Ordinal);
 
@@ -61,8 +61,8 @@ public sealed record ClusterState
         ImmutableSortedDictionary<InstanceId, long>.Empty;
 
     /// <summary>
-    /// Cluster time of the last backup of each instance and of the cluster state. The key <see cref="BackupSettings.Scheduled"/>
-    /// holds the time at which the schedule last triggered.
+    /// Cluster time of the last backup of each instance and of the cluster state. The special key
+    /// <see cref="BackupSettings.Scheduled"/> holds the time at which a scheduled backup was last triggered.
     /// </summary>
     public ImmutableSortedDictionary<string, long> Backups { get; init; } =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);

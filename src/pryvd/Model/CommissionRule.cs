@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// A rule that automatically commissions matching machines from a discovery source, as an operator would with <c>node
-/// commission</c>.
+/// A rule that automatically assigns a group and tags to matching machines from a discovery source. It has the same effect as the
+/// command <c>node commission</c>.
 /// </summary>
 /// <param name="Name">Pattern for the machine name, in which <c>*</c> matches any text. Empty matches all names.</param>
 /// <param name="Tag">A tag that the machine must have, as KEY or KEY=VALUE, or empty.</param>

@@ -12,8 +12,10 @@ public static class DiskCopies
     private const string StartsKey = "pryvd.starts";
 
     /// <summary>Builds the tag with the start count and uptime.</summary>
-    /// <param name="member">The Raft member to which the counts belong. They restart for a new member id.</param>
-    /// <param name="starts">Number of the latest start.</param>
+    /// <param name="member">
+    /// The Raft member to which the counts belong. Counting starts again when the node gets a new member id.
+    /// </param>
+    /// <param name="starts">How many times the daemon has started as this member.</param>
     /// <param name="hours">Hours of uptime since the member was created.</param>
     public static TagSet StartCountTag(MemberId member, long starts, long hours) =>
         TagSet.From([KeyValuePair.Create(StartsKey, string.Create(CultureInfo.InvariantCulture, $"{member}:{starts}:{hours}"))]);
@@ -43,8 +45,8 @@ public static class DiskCopies
         node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
     /// <summary>
-    /// Returns instructions for replacing a permanently lost machine with its clone, or null if the node has no clone. The node
-    /// must not be removed, because the clone uses the same certificate.
+    /// Returns instructions for replacing a permanently lost machine with its disk clone, or null if no clone is known. The
+    /// operator must not remove the node from the cluster, because the clone uses the same certificate.
     /// </summary>
     public static string? Advice(Node node) =>
         CloneAddressOf(node) is { } address

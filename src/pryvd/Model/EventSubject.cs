@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// The name of the object that an event is about, such as <c>var/cluster/KEY</c> or <c>node/NAME</c>. For a variable the string
-/// is built on demand, because every write creates an event on every node and few events are ever read.
+/// The name of the object that an event is about, such as <c>var/cluster/KEY</c> or <c>node/NAME</c>. For a variable, the string
+/// is built only when it is read. Every variable write creates an event on every node, but few events are ever read.
 /// </summary>
 public readonly struct EventSubject : IEquatable<EventSubject>
 {

@@ -56,7 +56,9 @@ public sealed record ExtraVar
 
     public bool IsSecret => !Sealed.IsEmpty;
 
-    /// <summary>An upper estimate of the size in bytes, which counts toward the cluster's limit.</summary>
+    /// <summary>
+    /// An upper estimate of the variable's size in bytes. It counts toward the cluster's limit on the total size of variables.
+    /// </summary>
     public int Size => (Value.CharCount * 2) + Sealed.Length + 256;
 
     /// <summary>The value for output, logs and events: JSON text, a mask for a secret, empty when deleted.</summary>
@@ -74,8 +76,8 @@ public sealed record ExtraVar
     }
 
     /// <summary>
-    /// A copy of this version with its value hidden, shown in the history of a variable that later became a secret. The old value
-    /// may still be in use or may reveal the current value.
+    /// A copy of this version with its value hidden. The history shows this copy if the variable later became a secret, because
+    /// the old value may still be in use or may reveal the current value.
     /// </summary>
     public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = UndecryptableValue };
 }

@@ -55,7 +55,7 @@ public static class LegacyWarningTags
         }
     }
 
-    /// <summary>Removes the tags that users never saw.</summary>
+    /// <summary>Removes the internal warning tags that were never shown to operators.</summary>
     public static TagSet Hide(TagSet tags) => tags.Without([NeedsKey, CloneKey]);
 
     private static (string Key, string Item) Encode(NodeWarning warning) =>

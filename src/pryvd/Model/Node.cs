@@ -6,14 +6,14 @@ namespace Pryvd.Model;
 /// <summary>The cluster's record of one machine that runs a daemon.</summary>
 public sealed record Node
 {
-    /// <summary>How many transitions are kept for each node.</summary>
+    /// <summary>The number of state transitions that are kept in each node's history.</summary>
     public const int MaxTransitions = 100;
 
     public required NodeId Id { get; init; }
 
     public required string Name { get; init; }
 
-    /// <summary>host:port of the peer port.</summary>
+    /// <summary>The address at which other nodes connect to this node, as host:port.</summary>
     public required string Address { get; init; }
 
     /// <summary>The host part of the address, without the port.</summary>
@@ -49,7 +49,7 @@ public sealed record Node
     public required TagSet ReportedTags { get; init; }
 
     /// <summary>
-    /// The warnings that the node reports. Empty before command set version 5, in which case the warnings are encoded as tags.
+    /// The warnings that the node reports. Before command set version 5, this list is empty and warnings are encoded as tags.
     /// </summary>
     public NodeWarnings ReportedWarnings { get; init; } = NodeWarnings.Empty;
 
@@ -63,7 +63,7 @@ public sealed record Node
 
     public required Certificate Certificate { get; init; }
 
-    /// <summary>SubjectPublicKeyInfo of the key with which secrets for this node are encrypted.</summary>
+    /// <summary>The public key used to encrypt secrets for this node, in SubjectPublicKeyInfo format.</summary>
     public required ByteString SealingKey { get; init; }
 
     /// <summary>The node's public WireGuard key in base64, or empty if the node has not reported one.</summary>
@@ -76,8 +76,8 @@ public sealed record Node
     public OldDisk? OldDisk { get; init; }
 
     /// <summary>
-    /// Whether error messages may suggest giving up on this node permanently. False if the node only has a full or slow disk,
-    /// because its data is still intact.
+    /// Whether error messages may advise the operator to treat this node as permanently lost. False if the node only has a full
+    /// or slow disk, because its data is still intact.
     /// </summary>
     public bool MayBeAbandoned => Condition is null;
 
@@ -107,8 +107,8 @@ public sealed record Node
     }
 
     /// <summary>
-    /// The state that an unresponsive node enters when it reports again: its previous state if that was draining, decommissioning
-    /// or maintenance, otherwise ready.
+    /// The state that an unresponsive node enters when it reports again. A node that was draining, decommissioning or in
+    /// maintenance returns to that state. Any other node becomes ready.
     /// </summary>
     public NodeState StateOnReturn =>
         PreviousState is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance)
@@ -121,8 +121,10 @@ public sealed record Node
 }
 
 /// <summary>Records that a node's disk was restored from an older image.</summary>
-/// <param name="Ms">Cluster time at which the instance data in the image was last in use. This time is saved at every standby
-/// sync, so any standby from before it is older than the image.</param>
+/// <param name="Ms">
+/// Cluster time at which the instance data in the disk image was last in use. The node saves this time at every standby sync, so
+/// a standby with an earlier snapshot time is older than the image.
+/// </param>
 /// <param name="SinceMs">Cluster time at which the node came back with the restored disk.</param>
 /// <param name="Since">Log index at which the node came back with the restored disk.</param>
 public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
@@ -133,7 +135,7 @@ public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
     /// <summary>Returns true if a snapshot of instance data taken at the given time is newer than the data on the disk.</summary>
     public bool IsBefore(long timeMs) => timeMs > Ms + ClockToleranceMs;
 
-    /// <summary>Returns true if the disk may predate a change made at the given time.</summary>
+    /// <summary>Returns true if the restored disk may be missing a change that was made at the given time.</summary>
     public bool MayLack(long timeMs) => timeMs > Ms - ClockToleranceMs;
 }
 

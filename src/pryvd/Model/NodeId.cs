@@ -1,7 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Identifies a node for as long as it has its certificate. The id survives the loss of a disk and a change of member id.
+/// Identifies a node for as long as it has its certificate. The id stays the same if the node loses its disk or gets a new Raft
+/// member id.
 /// </summary>
 public readonly record struct NodeId(string Value)
 {

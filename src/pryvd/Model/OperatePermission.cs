@@ -1,8 +1,9 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Decides whether clients on a node may change the cluster and read its secrets. Only an observer can be restricted, by the
-/// cluster-assigned tag <c>operate=no</c>. Any other node may become a voter, and voters store all of the cluster's keys.
+/// Decides whether clients on a node may change the cluster and read its secrets. Only an observer can be restricted, by
+/// assigning it the tag <c>operate=no</c> in the cluster. Other nodes cannot be restricted, because they may become voters, and
+/// voters store all of the cluster's keys.
 /// </summary>
 public static class OperatePermission
 {

@@ -20,8 +20,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule Members = new("pryvd.members", 9, 3, 9);
 
     /// <summary>
-    /// If unset, the value is derived from the election timeout (<see cref="Settings.HeartbeatMs"/>). The default given here is
-    /// the lower bound of that derived value.
+    /// The heartbeat interval setting. If it is not set, the interval is derived from the election timeout
+    /// (<see cref="Settings.HeartbeatMs"/>). The default in this rule is the minimum for the derived interval.
     /// </summary>
     public static readonly SettingRule HeartbeatMs = new("pryvd.raft.heartbeat_ms", 50, 10, 5_000)
     {
@@ -51,7 +51,9 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// </summary>
     public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 720, 0, 87_600) { Since = 4 };
 
-    /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
+    /// <summary>
+    /// Nodes that have been dead for this many minutes are removed from the cluster (retired). 0 disables this.
+    /// </summary>
     public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
 
     /// <summary>Minutes after which a dead node is retired if its discovery source no longer lists it. 0 disables this.</summary>
@@ -61,12 +63,14 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     };
 
     /// <summary>
-    /// Hourly limit for moving users off nodes that are short of resources. 0 disables these moves. The setting cannot exceed the
-    /// number of jobs retained in the job history.
+    /// Maximum number of users per hour that are moved off nodes that are short of resources. 0 disables these moves. The value
+    /// cannot exceed the number of jobs kept in the job history.
     /// </summary>
     public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100) { Since = 2 };
 
-    /// <summary>Hourly limit for moving instances off nodes that are short of resources. 0 disables this.</summary>
+    /// <summary>
+    /// Maximum number of instances per hour that are moved off nodes that are short of resources. 0 disables these moves.
+    /// </summary>
     public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
 
     /// <summary>Size and age limits for the logs stored on a log collector (a node with the 'logs' role).</summary>
@@ -97,7 +101,10 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         IsTime = true,
     };
 
-    /// <summary>How long a standby node keeps snapshots of earlier rounds, where they share blocks. 0 keeps none.</summary>
+    /// <summary>
+    /// How long a standby node keeps snapshots of earlier standby syncs. Snapshots are kept only on file systems on which copies
+    /// can share disk blocks. 0 keeps none.
+    /// </summary>
     public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168) { Since = 5 };
 
     public static readonly IReadOnlyList<SettingRule> All =
@@ -138,8 +145,10 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     private string? DefaultText { get; init; }
 
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
-    /// <param name="clusterVersion">Limits the message to settings that exist in this version, because the message is replicated
-    /// and older nodes must know every setting in it.</param>
+    /// <param name="clusterVersion">
+    /// The error message mentions only settings that exist in this cluster version. The message is replicated, so older nodes
+    /// must know every setting that it names.
+    /// </param>
     public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
     {
         var isBackupSetting = clusterVersion >= BackupSettings.Since && BackupSettings.IsKey(name.Key);
@@ -155,7 +164,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
             && ReceiverSetting.IsKey(name.Key)
         )
         {
-            // The value was validated before it was encrypted.
+            // An encrypted value cannot be checked here. It was validated before it was encrypted.
             return null;
         }
 

@@ -37,7 +37,7 @@ public sealed record Settings
     /// <summary>How many versions of each variable are kept.</summary>
     public required int HistoryMaxVersions { get; init; }
 
-    /// <summary>A node that has not reported for this long is declared dead (H2).</summary>
+    /// <summary>A node that has not reported for this long is declared dead (promise H2 in docs/promises.md).</summary>
     public required int DeadTimeoutMs { get; init; }
 
     /// <summary>The inclusive range from which the cluster assigns ports.</summary>
@@ -57,14 +57,20 @@ public sealed record Settings
     /// <inheritdoc cref="SettingRule.OrphanedDataHours"/>
     public required int OrphanedDataHours { get; init; }
 
-    /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
+    /// <summary>
+    /// Nodes that have been dead for this many minutes are removed from the cluster (retired). 0 disables this.
+    /// </summary>
     public required int RetireAfterMinutes { get; init; }
 
-    /// <summary>Hourly limit for automatically moving users off nodes that are short of resources. 0 disables this.</summary>
+    /// <summary>
+    /// Maximum number of users per hour that are automatically moved off nodes that are short of resources. 0 disables these
+    /// moves.
+    /// </summary>
     public required int UserMovesPerHour { get; init; }
 
     /// <summary>
-    /// Hourly limit for automatically moving instances, with any data, off nodes that are short of resources. 0 disables this.
+    /// Maximum number of instances per hour that are automatically moved, with their data, off nodes that are short of resources.
+    /// 0 disables these moves.
     /// </summary>
     public required int InstanceMovesPerHour { get; init; }
 
@@ -114,9 +120,9 @@ public sealed record Settings
     }
 
     /// <summary>
-    /// Returns the default heartbeat interval: the longest that the election timeout allows, to reduce the load on idle nodes.
-    /// The result is never below the setting's fixed default. Older pryvd versions validate against that default, and all
-    /// versions must accept the same settings.
+    /// Returns the default heartbeat interval. To reduce the load on idle nodes, this is the longest interval that the election
+    /// timeout allows. The result is never below the setting's fixed default. Older pryvd versions validate settings against the
+    /// fixed default, and all versions must accept the same settings.
     /// </summary>
     private static long DefaultHeartbeatMs(int electionMs) =>
         Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);

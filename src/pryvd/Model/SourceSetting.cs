@@ -25,7 +25,7 @@ public sealed record SourceSetting
 
     public required int IntervalMs { get; init; }
 
-    /// <summary>The first matching rule applies.</summary>
+    /// <summary>The rules that automatically commission discovered machines. The first matching rule applies.</summary>
     public required IReadOnlyList<CommissionRule> Rules { get; init; }
 
     /// <summary>

@@ -18,7 +18,9 @@ public readonly struct Utf8Text(byte[] bytes) : IEquatable<Utf8Text>
 
     public static Utf8Text From(string text) => new(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Wraps the bytes of a protobuf field. They are immutable, so they are not copied where possible.</summary>
+    /// <summary>
+    /// Wraps the bytes of a protobuf field. The bytes are immutable, so they are shared instead of copied where possible.
+    /// </summary>
     public static Utf8Text Wrap(ByteString text) =>
         new(
             MemoryMarshal.TryGetArray(text.Memory, out var bytes) && bytes.Array is { } array && array.Length == text.Length

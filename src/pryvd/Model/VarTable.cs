@@ -25,7 +25,7 @@ public sealed record VarTable
 
     public int DeletedCount => Tombstones.Count;
 
-    /// <summary>Total size in bytes that counts toward the cluster's limit.</summary>
+    /// <summary>Total size of the variables in bytes, which counts toward the cluster's size limit for variables.</summary>
     public long Size { get; private init; }
 
     /// <summary>The oldest tombstone, or null if there is none.</summary>

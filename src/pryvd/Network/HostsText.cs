@@ -13,8 +13,10 @@ public static class HostsText
     /// <summary>
     /// Returns the hosts file text with pryvd's entries set to exactly these names. Other lines are left unchanged.
     /// </summary>
-    /// <param name="owner">The private network, if this is a container's hosts file. The container engine wrote some of that
-    /// network's entries, without pryvd's marker.</param>
+    /// <param name="owner">
+    /// For a container's hosts file, the private network; otherwise null. It identifies the entries that the container engine
+    /// wrote for this network, which lack pryvd's marker comment.
+    /// </param>
     public static string Update(string text, IEnumerable<NetworkName> names, PrivateNetwork? owner = null)
     {
         var wanted = names.Select(name => $"{name.Address} {name.Name}").ToList();

@@ -30,8 +30,8 @@ public static class NetworkNames
     }
 
     /// <summary>
-    /// Returns the short host names that a container can resolve. They belong to programs of other components that share a
-    /// network with the container.
+    /// Returns the short host names that a container can resolve. These are the names of programs in other components that share
+    /// a network with the container.
     /// </summary>
     /// <param name="part">The container's part, or an empty string.</param>
     public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)

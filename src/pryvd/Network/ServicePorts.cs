@@ -8,8 +8,9 @@ public static class ServicePorts
     private const int Http = 80;
 
     /// <summary>
-    /// Returns each port with its number at the component's stable address. Among ports without a number in the component file,
-    /// the first one used by a route gets 80, and the others are omitted. If two ports have the same number, the first wins.
+    /// Returns each port with its number at the component's stable address. Ports without a number in the component file are
+    /// omitted, except that the first of them that a route uses gets number 80. If two ports have the same number, the first
+    /// wins.
     /// </summary>
     /// <param name="part">Only the ports of this part, or null for all.</param>
     public static IEnumerable<(PortSpec Port, int Number)> For(ComponentSpec spec, string? part = null)

@@ -24,7 +24,7 @@ internal sealed class AlertTracker
     public IReadOnlyList<Notice> Firing { get; private set; } = [];
 
     /// <summary>Records the current alerts.</summary>
-    /// <param name="notices">All current notices. Those with the severity info are ignored.</param>
+    /// <param name="notices">All current alerts. Alerts with the severity 'info' are ignored.</param>
     /// <param name="now">Monotonic time.</param>
     public void Update(IEnumerable<Notice> notices, TimeSpan now)
     {
@@ -39,7 +39,8 @@ internal sealed class AlertTracker
             var notice = Merge([.. Notice.WorstFirst(group)]);
             var known = _all.GetValueOrDefault(group.Key) ?? new TrackedAlert(notice, now, now, TimeSpan.Zero);
 
-            // Gaps do not count, so that two short blips do not add up to a lasting alert.
+            // Count only the time during which the alert was active, not the gaps. Otherwise two brief occurrences would look
+            // like one long alert.
             var active = known.Last == previous ? known.Active + (now - previous) : known.Active;
             _all[group.Key] = new TrackedAlert(notice, known.First, now, active);
         }
@@ -63,7 +64,8 @@ internal sealed class AlertTracker
         notice.SinceMs > 0 ? notice.SinceMs : nowMs - (long)(_now - _all[notice.Key].First).TotalMilliseconds;
 
     /// <summary>
-    /// Returns true if the alert has resolved. A new leader returns false until it has observed alerts for the debounce time.
+    /// Returns true if the alert has resolved. A newly elected leader always returns false until it has been watching alerts for
+    /// the debounce time.
     /// </summary>
     public bool IsResolved(string key) => !_all.ContainsKey(key) && _now - _startedAt >= Debounce;
 

@@ -22,7 +22,7 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     private const int MaxRunning = 4096;
 
     /// <summary>
-    /// Prefix of the methods that operators call. Nodes use internal methods for their own requests, except for
+    /// Prefix of the public API methods, which operators call. A node's own requests use internal methods instead, except for
     /// <see cref="LeaveMethod"/>.
     /// </summary>
     private const string PublicApi = "/pryv.v1.";
@@ -35,8 +35,8 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     private readonly SemaphoreSlim _slots = new(MaxRunning);
 
     /// <summary>
-    /// Replies waiting to be written. The queue cannot exceed the limit on running calls, because a call's slot is released only
-    /// after its reply is written.
+    /// Replies waiting to be written. The queue is bounded in practice: the number of running calls is limited, and a call counts
+    /// as running until its reply is written.
     /// </summary>
     private readonly Channel<ForwardAnswer> _answers = Channel.CreateUnbounded<ForwardAnswer>();
     private readonly Action _write;
@@ -136,8 +136,8 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     private static ForwardReply ReplyOf(StatusCode status, string message) => new() { Status = (int)status, Message = message };
 
     /// <summary>
-    /// Checks that the node may send the request. Only voters, which already hold the CA key, may forward renew or rejoin
-    /// requests for other nodes. A node may send status reports only for itself.
+    /// Checks that the calling node may send the request. A node may send status reports only for itself. Only voters may forward
+    /// another node's certificate renewal or rejoin request; they hold the CA key anyway.
     /// </summary>
     private void Authorize(ForwardRequest request, string node)
     {
@@ -163,7 +163,7 @@ internal sealed class ForwardedCallHandler : ILinkHandler
         }
     }
 
-    /// <summary>The node at the other end.</summary>
+    /// <summary>The node that forwards calls over this connection.</summary>
     /// <param name="Node">The node's id.</param>
     /// <param name="Disconnected">Cancelled when the caller no longer waits for replies.</param>
     private sealed record Caller(string Node, string Name, CancellationToken Disconnected);

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>Handles the receiving end of one link.</summary>
+/// <summary>Handles the receiving end of one link (a non-gRPC connection between nodes).</summary>
 internal interface ILinkHandler
 {
     /// <summary>Processes incoming records until the other side closes the link.</summary>

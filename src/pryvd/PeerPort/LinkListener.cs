@@ -14,8 +14,8 @@ using Pryvd.Peers.Links;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// Dispatches peer port connections by their negotiated protocol, and serves each non-gRPC connection until it closes or is
-/// rejected.
+/// Dispatches connections on the peer port according to the protocol negotiated in the TLS handshake. Serves each non-gRPC
+/// connection until it closes or is rejected.
 /// </summary>
 internal sealed class LinkListener(
     ILogger logger,
@@ -24,7 +24,10 @@ internal sealed class LinkListener(
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Routes connections by their negotiated protocol. A connection without one, such as a probe, is closed.</summary>
+    /// <summary>
+    /// Routes connections by the protocol negotiated in the TLS handshake. A connection that negotiated no protocol, such as a
+    /// probe, is closed.
+    /// </summary>
     /// <param name="http2">Handles gRPC connections.</param>
     public ConnectionDelegate Dispatch(ConnectionDelegate http2) =>
         connection =>

@@ -23,7 +23,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     private const int MaxOpeningBytes = 1024;
 
     /// <summary>
-    /// Maximum number of standbys listed in a reply. Each entry is under 100 bytes, and the list may use half of the reply.
+    /// Maximum number of standbys listed in a reply. Each entry is under 100 bytes, so the list fills at most half of the maximum
+    /// reply size.
     /// </summary>
     private const int MaxStandbys = LinkRecords.MaxAnswerBytes / 200;
 
@@ -89,8 +90,9 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         );
 
     /// <summary>
-    /// Registers the address of a peer that is missing from the local configuration. The peer may be a leader that joined while
-    /// this node was down, and needs replies to bring this node up to date (Raft thesis, section 4.2.2).
+    /// Registers the address of a peer that is missing from this node's Raft configuration. The peer may be a leader that joined
+    /// while this node was down. Such a leader can bring this node up to date only if it receives replies (Raft thesis, section
+    /// 4.2.2).
     /// </summary>
     private static void Introduce(MemberSession session, string node, LinkOpening opening)
     {
@@ -103,8 +105,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Answers the check that a peer makes at startup. If another process uses this node's id, the peer is a cloned machine. This
-    /// does not apply if the peer is in a later epoch.
+    /// Answers the query that a peer sends at startup. A peer that uses this node's id but is a different process is reported as
+    /// a clone of this machine, unless the peer is in a later cluster epoch.
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
@@ -201,8 +203,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Rejects messages from a read-only node that is not in the Raft configuration. Other unknown senders are allowed, because
-    /// they may be newly added members.
+    /// Rejects a sender that is not in the Raft configuration if it is a read-only node (tag operate=no). Other senders outside
+    /// the configuration are allowed, because they may be newly added members.
     /// </summary>
     private static void RequireTrusted(MemberSession session, string node)
     {

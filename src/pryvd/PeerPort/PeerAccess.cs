@@ -12,15 +12,15 @@ using Pryvd.Model;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// Authenticates every call on the peer port. The TLS handshake accepts any certificate, so that a rejection can include a
-/// reason. Chain validation is cached per connection until this node's cluster membership changes. Revocation is checked on every
-/// call.
+/// Authenticates every call on the peer port. The TLS handshake accepts any certificate, so that a rejected caller can be told
+/// the reason. Certificate revocation is checked on every call. The validation of the certificate chain is cached per connection
+/// until this node's cluster membership changes.
 /// </summary>
 internal sealed class PeerAccess(NodeHost host)
 {
     private readonly ConditionalWeakTable<X509Certificate2, CachedCheck> _checked = [];
 
-    /// <summary>Returns the id of the calling node, which may act only for itself.</summary>
+    /// <summary>Authenticates the calling node and returns its id. A node may make requests only on its own behalf.</summary>
     /// <exception cref="RpcException">The caller does not belong to the cluster, or no longer does.</exception>
     public string RequireNode(ServerCallContext context) => RequireNode(context.GetHttpContext().Features);
 

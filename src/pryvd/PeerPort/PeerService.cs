@@ -98,7 +98,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var node = access.RequireNode(context);
         var session = host.RequireSession();
 
-        // Accept a node from an older epoch, so that the reply can tell that node to resynchronize from scratch.
+        // Accept a node from an older cluster epoch. The reply tells that node to discard its state and fetch it again.
         SessionCheck.Require(
             host,
             session,

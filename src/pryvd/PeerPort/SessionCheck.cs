@@ -9,7 +9,9 @@ namespace Pryvd.PeerPort;
 /// <summary>Checks that a peer is in the same cluster and epoch and uses a supported protocol version.</summary>
 internal static class SessionCheck
 {
-    /// <param name="host">This node, which is retired if a later epoch has started.</param>
+    /// <param name="host">
+    /// This node. It stops taking part in the cluster if the peer shows that a later epoch has started.
+    /// </param>
     /// <param name="session">This node's session.</param>
     /// <param name="node">The peer's id.</param>
     /// <param name="version">The peer's protocol version.</param>
@@ -28,7 +30,8 @@ internal static class SessionCheck
             );
         }
 
-        // Check the epoch before the protocol version, so that a peer with any version learns that its epoch has ended.
+        // Check the cluster epoch before the protocol version. A peer from an old epoch then learns that its epoch has ended,
+        // even if its protocol version is unsupported.
         if (epoch < session.Epoch)
         {
             throw new EpochOverException(
@@ -49,8 +52,8 @@ internal static class SessionCheck
 
         if (epoch > session.Epoch)
         {
-            // Stop this node's participation only if the peer that announces the later epoch is in this node's Raft
-            // configuration.
+            // The peer reports a later cluster epoch, so this node should stop taking part in the cluster. Trust the report only
+            // if the peer is in this node's Raft configuration.
             if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
             {
                 _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));

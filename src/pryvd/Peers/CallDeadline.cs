@@ -3,8 +3,10 @@ namespace Pryvd.Peers;
 /// <summary>
 /// The deadline for the reply to a forwarded call. Deadlines are checked periodically, so calls need no individual timers.
 /// </summary>
-/// <param name="LeaderChanged">Completes when the leader changes. The call then waits only for <see cref="Grace"/>, because a
-/// frozen or partitioned leader never replies.</param>
+/// <param name="LeaderChanged">
+/// Completes when the leader changes. The call then waits at most <see cref="Grace"/> longer, because a former leader that is
+/// frozen or partitioned never replies.
+/// </param>
 /// <param name="Until">The deadline, in terms of <see cref="Environment.TickCount64"/>.</param>
 /// <param name="Cancel">Cancelled when the caller stops waiting.</param>
 public readonly record struct CallDeadline(Task LeaderChanged, long Until, CancellationToken Cancel)

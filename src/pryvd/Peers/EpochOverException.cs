@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Peers;
 
-/// <summary>Rejects a peer whose epoch has ended.</summary>
+/// <summary>The error returned to a peer that still belongs to an earlier cluster epoch.</summary>
 /// <param name="newer">The epoch of the rejecting node.</param>
 public sealed class EpochOverException(Status status, Epoch newer) : RpcException(status)
 {

@@ -18,7 +18,7 @@ internal sealed class ForwardLink : IDisposable
     private const int MaxCallBytes = 6 * 1024 * 1024;
     private const int ReadBytes = 16 * 1024;
 
-    /// <summary>The precision of call timeouts.</summary>
+    /// <summary>How often call deadlines are checked. This determines the precision of call timeouts.</summary>
     private static readonly TimeSpan DeadlineCheckInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Channel<ForwardCall> _queue = Channel.CreateBounded<ForwardCall>(MaxWaiting);
@@ -169,7 +169,7 @@ internal sealed class ForwardLink : IDisposable
         _stop.Cancel();
         _deadlineTimer.Dispose();
 
-        // Fail the calls on another thread, because this one may hold a lock that their continuations need.
+        // Fail the calls on another thread, because the current thread may hold a lock that the calls' continuations need.
         ThreadPool.UnsafeQueueUserWorkItem(
             static link => link.link.FailAll(link.failure),
             (link: this, failure),

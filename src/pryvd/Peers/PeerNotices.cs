@@ -24,7 +24,8 @@ public sealed class PeerNotices
     public string ReasonFor(string node) => _last.GetValueOrDefault(node)?.Notice.Reason ?? "";
 
     /// <summary>
-    /// The reason why a peer no longer accepts this node as part of the cluster, or null if no peer has denied it.
+    /// The reason that a peer gave for no longer accepting this node as part of the cluster. Null if no peer has rejected this
+    /// node's identity.
     /// </summary>
     public string? Denial => _last.Values.FirstOrDefault(outage => outage.Notice.Denied)?.Notice.Reason;
 

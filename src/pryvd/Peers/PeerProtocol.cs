@@ -7,7 +7,10 @@ namespace Pryvd.Peers;
 /// <summary>The version and limits of the protocol between nodes.</summary>
 public static class PeerProtocol
 {
-    /// <summary>Incremented when the meaning of a frame changes. A node supports this version and the previous one.</summary>
+    /// <summary>
+    /// The protocol version, which is incremented when the meaning of a message changes. A node supports this version and the
+    /// previous one.
+    /// </summary>
     public const uint Version = 1;
 
     public const uint Oldest = 1;

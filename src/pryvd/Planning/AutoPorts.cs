@@ -8,8 +8,8 @@ namespace Pryvd.Planning;
 internal static class AutoPorts
 {
     /// <param name="existing">The port numbers that the instance already has on the node, which it keeps.</param>
-    /// <param name="after">New numbers are higher than this one.</param>
-    /// <returns>Null if the range is exhausted.</returns>
+    /// <param name="after">Newly allocated port numbers are higher than this number.</param>
+    /// <returns>The port numbers by name, or null if the port range is exhausted.</returns>
     public static SortedDictionary<string, int>? Allocate(
         NodeSlot slot,
         ComponentSpec spec,

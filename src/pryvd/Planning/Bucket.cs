@@ -9,14 +9,15 @@ public enum Bucket
     /// <summary>The instance is stopped and stays stopped, because its component is stopped.</summary>
     Ignore,
 
-    /// <summary>The instance is surplus and not running, so its assignment is removed.</summary>
+    /// <summary>The instance is no longer needed and is not running, so its assignment is removed.</summary>
     Remove,
 
     /// <summary>The instance should not run on its current node.</summary>
     Stop,
 
     /// <summary>
-    /// The instance is reassigned to another node, because its node is dead or removed and stores none of its data.
+    /// The instance is reassigned to another node. Its current node is dead or removed, and the instance has no data on that
+    /// node.
     /// </summary>
     ReplaceFromDead,
 
@@ -26,7 +27,9 @@ public enum Bucket
     /// <summary>The instance has no node yet.</summary>
     Place,
 
-    /// <summary>The instance's node is draining or does not fit its new spec.</summary>
+    /// <summary>
+    /// The instance must move, because its node is being drained or does not meet the requirements of the new spec.
+    /// </summary>
     Move,
 
     /// <summary>The instance is stopped and should run again.</summary>

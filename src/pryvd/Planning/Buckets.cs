@@ -62,8 +62,8 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Classifies an instance as waiting because a job has locked it. If the instance needs another action, the job detects this
-    /// and ends.
+    /// Classifies an instance as waiting because a job has locked it. If the instance needs another action in the meantime, the
+    /// job itself detects this and ends, which releases the lock.
     /// </summary>
     private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) =>
         item with
@@ -75,7 +75,8 @@ internal static class Buckets
     public static bool IsSurplus(Component component, InstanceId instance) => component.Deleting || !component.Spec.Has(instance);
 
     /// <summary>
-    /// Whether the instance may be assigned to another node. Both the running spec and the latest spec must allow the move.
+    /// Whether the instance may be assigned to another node. Both the spec that the instance runs and the component's latest spec
+    /// must allow the move.
     /// </summary>
     public static bool IsMovable(Component component, Assignment assignment) =>
         !component.Spec.OnEachNode && assignment.Spec.MayRunElsewhere && (assignment.Spec.Exclusive || !component.Spec.Exclusive);
@@ -257,7 +258,8 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Describes an active node that still stores the instance's data, such as a machine that was removed and has rejoined.
+    /// Returns a message that names an active node that still stores the instance's data, or an empty string if there is none. An
+    /// example is a machine that was removed and has rejoined.
     /// </summary>
     private static string DescribeCopy(PlanInput input, InstanceId instance) =>
         input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true)
@@ -407,7 +409,9 @@ internal static class Buckets
         return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
     }
 
-    /// <summary>Classifies the instance into the given bucket if it has stopped, and into the Wait bucket otherwise.</summary>
+    /// <summary>
+    /// Returns the instance with the given planned action (bucket) if it has stopped, and with the action Wait otherwise.
+    /// </summary>
     public static ClassifiedInstance WhenStopped(
         PlanInput input,
         Component component,

@@ -6,9 +6,9 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Orders the update steps for components with <c>rollback: data</c>: the standby catches up, the instance stops, the standby
-/// node stores a pre-update snapshot, and the new version starts. <see cref="DataRollbackScheduler"/> restores the snapshot after
-/// a rollback.
+/// Enforces the order of update steps for components with <c>rollback: data</c>. First the standby catches up and the instance
+/// stops. Then the standby node stores a pre-update snapshot, and the new version starts. <see cref="DataRollbackScheduler"/>
+/// restores the snapshot after a rollback.
 /// </summary>
 internal static class DataGates
 {
@@ -100,7 +100,8 @@ internal static class DataGates
         const string reason = "its data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
-            // If only the new version uses a standby, the standby is created from scratch after the instance stops.
+            // If the running version has no standby but the new version needs one, do not wait. The standby is created from
+            // scratch after the instance stops.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";

@@ -21,10 +21,14 @@ public enum DecisionAction
     /// <summary>Makes the replica the primary, and the previous primary a follower.</summary>
     Promote,
 
-    /// <summary>Records that the replica has all of its primary's data, so it may take over.</summary>
+    /// <summary>
+    /// Records that the replica has all of its primary's data, so the replica may be promoted if the primary fails.
+    /// </summary>
     InSync,
 
-    /// <summary>Records that the primary continues without the replica, so the replica may not take over.</summary>
+    /// <summary>
+    /// Records that the primary continues without this replica. The replica may then lack data, so it must not be promoted.
+    /// </summary>
     OutOfSync,
 
     /// <summary>
@@ -48,8 +52,8 @@ public enum DecisionAction
 }
 
 /// <summary>
-/// One planned change to one instance, ready to be applied. The decision includes the versions of the records on which it is
-/// based.
+/// One planned change to one instance, ready to be applied. The decision includes the versions of the cluster records that the
+/// planner read when making it.
 /// </summary>
 public sealed record Decision
 {
@@ -60,7 +64,8 @@ public sealed record Decision
     public required Bucket Bucket { get; init; }
 
     /// <summary>
-    /// The node that gets the instance or its standby (empty for no standby). For other actions, the instance's current node.
+    /// For actions that place an instance or its standby, the chosen node; empty if the standby is removed. For other actions,
+    /// the instance's current node.
     /// </summary>
     public required NodeId Node { get; init; }
 

@@ -5,12 +5,12 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Finds existing instance data on nodes, so that an instance is placed on the node that stores its data. Uses each node's own
-/// report, or the cluster state if the node has not reported.
+/// Finds existing instance data on nodes, so that an instance is placed on the node that stores its data. Each node's own report
+/// is used. For a node that has not reported, the cluster state is used instead.
 /// </summary>
 internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 {
-    /// <summary>Part of the placement reason. The CLI searches for this text.</summary>
+    /// <summary>Text included in the reason for a placement. The CLI searches the reason for this text.</summary>
     public const string DataOnNodeText = "its data is on node";
 
     private readonly ILookup<InstanceId, NodeSlot> _all = pool
@@ -23,7 +23,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 
     /// <summary>The result of locating an instance's existing data.</summary>
     /// <param name="Home">The node that stores the data and can accept the instance.</param>
-    /// <param name="WaitReason">The reason for waiting, if there is no such node.</param>
+    /// <param name="WaitReason">The reason why the instance must wait, if no node with its data can accept it.</param>
     /// <param name="NeedsOperator">Whether an operator must act to end the wait.</param>
     public readonly record struct Placement(NodeSlot? Home, string? WaitReason, bool NeedsOperator = false)
     {
@@ -41,8 +41,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         var homes = _all[instance].Union(Remembered(instance)).ToList();
         if (orphaned is { Job: > 0 })
         {
-            // Prefer the node to which a job last moved the data. Folders on other nodes are older, unless an operator moved the
-            // data there manually.
+            // If several nodes have a data folder for the instance, prefer the node to which a job last moved the data. The
+            // folders on other nodes are older, unless an operator moved the data there manually.
             var isAtHome = homes.Exists(slot => slot.Node.Id == orphaned.Node);
             homes.RemoveAll(slot => slot.Node.Id != orphaned.Node && (isAtHome || slot.Node.IsUnresponsive));
         }
@@ -81,8 +81,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     }
 
     /// <summary>
-    /// Places an instance that has lost its data folder but may still have a standby or replica. The standby node is avoided,
-    /// because failover needs a different node. A former primary must return to its previous node to remain the primary.
+    /// Places an instance that has lost its data folder but may still have a standby or replica. The standby's node is not
+    /// chosen, because an instance can fail over to its standby only from another node. A former primary must return to its
+    /// previous node to remain the primary.
     /// </summary>
     private Placement? WithoutHome(OrphanedHome orphaned, ComponentSpec spec)
     {
@@ -135,8 +136,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             : [];
 
     /// <summary>
-    /// Whether to wait for a node to report its data folders to a new leader. Unreachable nodes are skipped, because waiting for
-    /// them would block all new instances.
+    /// Whether placement must wait until this node has reported its data folders to a newly elected leader. Unreachable nodes are
+    /// skipped, because waiting for them would block all new instances.
     /// </summary>
     private static bool IsAwaited(PlanInput input, Node node) =>
         input.View.Find(node.Id) is not { Homes.IsKnown: true }

@@ -6,9 +6,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Tracks which followers are in sync with their primary. An offline follower is marked out of sync once the other in-sync
-/// followers have caught up with the primary, and is marked in sync again after catching up. Only these transitions are written
-/// to the log, not every write of the component.
+/// Tracks which followers are in sync with their primary. An offline follower is marked out of sync, but only after the other
+/// in-sync followers have caught up with the primary. The follower is marked in sync again when it has caught up. Only these
+/// transitions are written to the Raft log, not the component's individual writes.
 /// </summary>
 internal static class InSyncPlanner
 {

@@ -11,7 +11,7 @@ namespace Pryvd.Planning;
 /// </summary>
 internal static class InstanceRebalancer
 {
-    /// <summary>Maximum number of a node's instances for which a destination is searched.</summary>
+    /// <summary>Maximum number of instances per node that are considered for a move.</summary>
     private const int MaxCandidates = 10;
 
     /// <summary>Returns the nodes that are low on resources, the worst first.</summary>
@@ -66,8 +66,8 @@ internal static class InstanceRebalancer
     }
 
     /// <summary>
-    /// Returns the movable instances, least disruptive first: instances without data, then instances with low priority. To
-    /// prevent oscillation, instances with an earlier move job are excluded.
+    /// Returns the movable instances, least disruptive first: instances without data, then instances with low priority. Instances
+    /// that a job has already tried to move are excluded, so that they do not move back and forth.
     /// </summary>
     private static IEnumerable<Assignment> MovableInstances(PlanInput input, Node node)
     {
@@ -91,7 +91,10 @@ internal static class InstanceRebalancer
         && assignment.SpecVersion == component.Version
         && input.Running.IsServing(assignment);
 
-    /// <summary>Returns the input with all low-scoring nodes cordoned, so that they are not chosen as destinations.</summary>
+    /// <summary>
+    /// Returns the planner input in which all nodes that are short of resources are cordoned, so that they are not chosen as
+    /// destinations.
+    /// </summary>
     private static PlanInput WithOnlyGoodNodes(PlanInput input) =>
         input with
         {

@@ -3,14 +3,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Moves instances off an active node. An exclusive instance is stopped first and reassigned once its node has confirmed the
-/// stop. Others are reassigned immediately. An instance with no possible destination is not stopped.
+/// Moves instances off an active node. An exclusive instance, which must never run twice, is reassigned only after its node has
+/// confirmed that it stopped. Other instances are reassigned immediately. An instance is not stopped if no node can accept it.
 /// </summary>
 internal static class MovePlanner
 {
     /// <summary>
-    /// Moves a component's instances one at a time, each after the previous instance is running on its new node. A drain
-    /// therefore stops no more instances at once than an update.
+    /// Moves a component's instances one at a time. Each move waits until the previous instance is running on its new node.
+    /// Draining a node therefore causes no more downtime than a rolling update.
     /// </summary>
     public static void MoveAll(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> leaving)
     {

@@ -12,9 +12,11 @@ internal sealed class NodeClass
     private readonly SortedSet<NodeClass> _classes;
     private readonly SortedSet<NodeSlot> _slots = new(FreeCapacityComparer.Instance);
 
-    /// <param name="example">Any node of the class.</param>
-    /// <param name="classes">All classes, sorted by the free capacity of their first node. This class maintains its own position
-    /// in the set.</param>
+    /// <param name="example">Any node of this group.</param>
+    /// <param name="classes">
+    /// The set of all node groups, sorted by the free capacity of each group's best node. This group updates its own position in
+    /// the set.
+    /// </param>
     public NodeClass(NodeSlot example, SortedSet<NodeClass> classes) => (_example, First, _classes) = (example, example, classes);
 
     public IEnumerable<NodeSlot> Slots => _slots;

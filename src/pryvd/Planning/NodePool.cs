@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// All nodes and their remaining capacity. Usable nodes are grouped into classes, each sorted by free capacity, so that a search
-/// examines only the first node of each class.
+/// All nodes and their remaining capacity. Usable nodes that are equivalent for placement form a group (node class), sorted by
+/// free capacity. A search therefore needs to examine only the first node of each group.
 /// </summary>
 internal sealed class NodePool
 {
@@ -48,7 +48,7 @@ internal sealed class NodePool
     /// <summary>All nodes, sorted by name.</summary>
     public IEnumerable<NodeSlot> All => _slots.Values;
 
-    /// <summary>All classes, sorted by the free capacity of their first node, highest first.</summary>
+    /// <summary>All groups of equivalent nodes, sorted by the free capacity of each group's best node, highest first.</summary>
     public IReadOnlyCollection<NodeClass> ByFreeCapacity => _byFreeCapacity;
 
     public NodeSlot? Find(NodeId node) => _slots.GetValueOrDefault(node);
@@ -84,7 +84,7 @@ internal sealed class NodePool
                 or InstanceState.Starting;
 
     /// <summary>
-    /// Returns the tag keys that components use for placement. Only these tags are used to group nodes into classes.
+    /// Returns the tag keys that components use for placement. Only these tags decide whether two nodes are equivalent.
     /// </summary>
     private static SortedSet<string> KeysOf(IEnumerable<Component> components)
     {
@@ -108,7 +108,7 @@ internal sealed class NodePool
         var key = new StringBuilder();
         foreach (var tag in _keys)
         {
-            // A tag that is missing differs from an empty one.
+            // Encode a missing tag differently from a tag with an empty value.
             key.Append(Tags.ValueOf(slot, tag) is { } value ? "=" + value : "-").Append('\n');
         }
 

@@ -39,7 +39,8 @@ internal sealed class NodeSearch
             }
         }
 
-        // The instance of a derived component's owner runs the same part.
+        // If this component runs extra copies of another component's part, count that component's instance too, because it runs
+        // the same part.
         foreach (var assignment in input.Running.Assignments.ForComponent(component.Spec.Owner))
         {
             if (pool.Find(assignment.Node) is { } slot)
@@ -51,7 +52,7 @@ internal sealed class NodeSearch
 
     public SpreadCounts Counts => _counts;
 
-    /// <summary>All placement requirements as text. It is equal for components that fit on the same nodes.</summary>
+    /// <summary>All placement requirements as one string. Components with equal strings fit on the same nodes.</summary>
     public string RequirementsKey { get; }
 
     /// <summary>
@@ -139,7 +140,8 @@ internal sealed class NodeSearch
     }
 
     /// <summary>
-    /// Whether this group of nodes could contain a better candidate than the current best, without checking each node.
+    /// Whether this group of nodes could contain a better node than the best one found so far. The individual nodes are not
+    /// checked.
     /// </summary>
     private bool MayWin(Site site, Candidate? best) =>
         best is not { OnNode: 0 }

@@ -22,7 +22,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <summary>The reason why the node cannot accept new instances, or null if it can.</summary>
     public string? Ineligibility { get; } = ineligibility;
 
-    /// <summary>Whether the node is ineligible now, but will soon be either ready or declared dead.</summary>
+    /// <summary>Whether the node cannot accept instances now, but will soon either become ready or be declared dead.</summary>
     public bool IsInTransition =>
         Ineligibility is not null
         && (
@@ -46,8 +46,8 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     public int Starting { get; private set; }
 
     /// <summary>
-    /// The placement score, from 0 to 100,000: the free share of the scarcest resource multiplied by the score that the node
-    /// reports.
+    /// The placement score, from 0 to 100,000. It is the free share of the node's scarcest resource (in thousandths) multiplied
+    /// by the score that the node reports (0 to 100).
     /// </summary>
     public int Score => FreeShare * ReportedScore;
 
@@ -108,7 +108,9 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     public InstanceId? HolderOf(int port, InstanceId except) =>
         _ports.TryGetValue(port, out var holder) && holder != except ? holder : null;
 
-    /// <summary>Whether a process can listen on the port at any address. Nodes on one machine share its ports.</summary>
+    /// <summary>
+    /// Whether the port is free for the instance on all addresses. Nodes that run on the same machine share its ports.
+    /// </summary>
     public bool IsFree(int port, InstanceId instance) =>
         HolderOf(port, instance) is null && Machine.All(slot => slot.HolderOf(port, instance) is null);
 

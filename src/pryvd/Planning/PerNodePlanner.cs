@@ -8,8 +8,8 @@ namespace Pryvd.Planning;
 internal static class PerNodePlanner
 {
     /// <summary>
-    /// Returns the matching nodes that lack an instance of the component, each with the instance to place. A node that still
-    /// stores an earlier instance's data reuses that instance number.
+    /// Returns each matching node that lacks an instance of the component, together with the instance to place there. If a node
+    /// still stores the data of an earlier instance, that instance number is reused.
     /// </summary>
     /// <param name="view">The nodes' reports, or null if only the cluster state is available.</param>
     public static IEnumerable<(InstanceId Instance, Node Node)> Missing(ClusterState state, ComponentSpec spec, ClusterView? view)
@@ -69,13 +69,16 @@ internal static class PerNodePlanner
             return $"{component.Name} has one instance on each node, and {first.Instance} is on node {node.Name}";
         }
 
-        // A node's report can contain tags, so a node that has not reported yet cannot be evaluated.
+        // Do not check the constraints until the node has reported its status, because the report can contain tags.
         return input.View.Find(node.Id) is { } view && UnmetConstraint(node, component.Spec, view) is { } unmet
             ? $"node {node.Name} does not match the constraints of {component.Name}: {unmet}"
             : null;
     }
 
-    /// <summary>Places the missing instances. They are placed first, because each can run on only one node.</summary>
+    /// <summary>
+    /// Places the missing instances of components that run on every matching node. These instances are placed before all others,
+    /// because each has only one possible node.
+    /// </summary>
     public static void Place(PlanBuilder builder)
     {
         foreach (

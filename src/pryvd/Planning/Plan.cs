@@ -10,8 +10,10 @@ public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason,
     public IReadOnlyList<string>? UnsetVariables { get; init; }
 }
 
-/// <summary>The decisions that are due now, in order, and the instances that wait. Equal inputs give equal plans.</summary>
-/// <param name="Waits">Sorted by instance.</param>
+/// <summary>
+/// The decisions to apply now, in order, and the instances that must wait. The same input always produces the same plan.
+/// </summary>
+/// <param name="Waits">The waiting instances, sorted by instance id.</param>
 /// <param name="ByTime">Whether any instance waits only for time to pass.</param>
 public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanWait> Waits, bool ByTime)
 {
@@ -31,7 +33,7 @@ public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanW
 
 public enum UpdateAction
 {
-    /// <summary>The canaries are healthy, so the other instances get the new version too.</summary>
+    /// <summary>The canary instances are healthy, so the remaining instances are updated too.</summary>
     Promote,
 
     /// <summary>Every instance that can be updated has the new version and is healthy.</summary>

@@ -46,7 +46,7 @@ internal sealed class PlanBuilder
 
     private ExistingHomes Homes => field ??= new ExistingHomes(Input, Pool);
 
-    /// <summary>Whether an instance is leaving a node, which may free capacity for others.</summary>
+    /// <summary>Whether any instance is leaving its node, which may free capacity for other instances.</summary>
     public bool IsFreeingCapacity =>
         _isFreeingCapacity ??= Instances.Any(item =>
             item.Bucket is Bucket.Stop or Bucket.Remove or Bucket.Move || Buckets.IsSurplus(item.Component, item.Instance)
@@ -101,8 +101,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Records whether a follower is in sync and may replace its primary. Any other decision about the follower or its primary
-    /// takes precedence.
+    /// Records whether a follower is in sync and may replace its primary. Nothing is recorded if the plan has another decision
+    /// about the follower or its primary.
     /// </summary>
     public void Sync(ClassifiedInstance item, DecisionAction action, string reason, Assignment primary)
     {
@@ -183,8 +183,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Records a wait and returns true if a new copy of a part must wait for the instance of its owner. That instance runs the
-    /// parts that the copy depends on, such as a database and its migration.
+    /// Returns true, and records the wait reason, if an extra copy of a part must wait for the component's main instance. The
+    /// main instance runs the parts that the copy depends on, such as a database and its migration.
     /// </summary>
     private bool AwaitsOwner(ClassifiedInstance item)
     {
@@ -318,8 +318,8 @@ internal sealed class PlanBuilder
     public string WhyNoDestination(ClassifiedInstance item) => SearchFor(item).WhyNone(item.Instance, null);
 
     /// <summary>
-    /// Returns the node search for an instance. With <c>stays_in</c>, the search is limited to the location of the first replica,
-    /// which may have been placed earlier in this plan.
+    /// Returns the object that searches for a node for the instance. With <c>stays_in</c>, the search is limited to the location
+    /// of the instance's first replica. That replica may have been placed earlier in this plan.
     /// </summary>
     private NodeSearch SearchFor(ClassifiedInstance item)
     {

@@ -4,12 +4,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Explains a plan and its inputs in words.</summary>
+/// <summary>Explains a plan and its inputs as readable text.</summary>
 public static class PlanExplainer
 {
     /// <summary>
-    /// Lists every node, why it was or was not chosen, and what happens next. Returns null if the instance neither exists nor is
-    /// desired.
+    /// Explains an instance's placement: why each node was or was not chosen, and what happens next. Returns null if the instance
+    /// does not exist and its component does not need it.
     /// </summary>
     public static Explanation? Explain(PlanInput input, InstanceId instance)
     {

@@ -16,7 +16,8 @@ public sealed record PlanInput
     public required TimeSpan Now { get; init; }
 
     /// <summary>
-    /// The state includes everything that was committed before this time. Leases are evaluated as of this time.
+    /// The cluster state in this input includes everything that was committed before this time. Lease expiry is evaluated as of
+    /// this time.
     /// </summary>
     public required TimeSpan FreshAsOf { get; init; }
 
@@ -63,13 +64,13 @@ public sealed record PlanInput
         var copy = assignment.Standby is { } standbyNode ? ReportedBy(standbyNode) : null;
         if (copy is not null && copy.Term != assignment.History.StandbyTerm)
         {
-            // Ignore a standby from an earlier term. It is outdated, because other nodes have since stored newer standbys of the
-            // instance.
+            // Ignore standby data that was synced before this node last became the standby node. That data is outdated, because
+            // other nodes have since stored newer standbys of the instance.
             copy = new StandbyCopy(0, 0, copy.Error) { Term = assignment.History.StandbyTerm };
         }
 
-        // If the instance has moved to its former standby node, the pre-update snapshot is on the instance's own node. Use the
-        // newer of the two reported snapshots.
+        // If the instance has moved to its former standby node, the pre-update snapshot is on the instance's own node. Therefore
+        // check both the instance's node and the standby node, and use the newer snapshot.
         return
             ReportedBy(assignment.Node)?.PreUpdate is { } preUpdate
             && !(copy?.PreUpdate?.SnapshotTimeMs >= preUpdate.SnapshotTimeMs)
@@ -93,8 +94,8 @@ public sealed record PlanInput
             : PositionOf(copy);
 
     /// <summary>
-    /// Returns the replication position that the replica had at least 30 seconds ago. Returns null if that position is unknown or
-    /// has since been reset.
+    /// Returns the replication position that the replica had at least 30 seconds ago. Returns null if that position is unknown,
+    /// or if the replica's position has been reset since then.
     /// </summary>
     public long? OldPositionOf(Assignment copy) =>
         View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance) is { } reported

@@ -287,7 +287,9 @@ public static class PlanValidator
             );
     }
 
-    /// <summary>Returns the reason why the instance may still be running on its node, or null if it cannot be.</summary>
+    /// <summary>
+    /// Returns the reason why the instance may still be running on its node, or null if it has certainly stopped.
+    /// </summary>
     private static string? ValidateStopped(PlanInput input, Assignment assignment)
     {
         var node = input.State.Nodes.Find(assignment.Node);

@@ -91,7 +91,8 @@ internal static class PrimaryFailover
         string? obstacle
     )
     {
-        // A position that a replica reported before the primary stopped may be outdated.
+        // Wait until the replicas have reported their replication positions again. A position reported before the primary stopped
+        // may be outdated.
         var (assignment, waiting) = (primary.Assignment!, primary with { Bucket = Bucket.Wait });
         var since = LogIndex.Max(assignment.Changed, input.State.Nodes.Find(assignment.Node)?.Changed ?? LogIndex.Zero);
         if (
@@ -113,7 +114,8 @@ internal static class PrimaryFailover
 
         if (obstacle is not null)
         {
-            // Shortly after the failure, a replica may only be restarting or briefly unresponsive, so plan again soon.
+            // Shortly after the primary has failed, an unavailable replica may just be restarting or briefly unresponsive, so
+            // plan again soon.
             var isEarly = input.View.SilenceOf(assignment.Node, input.Now) < 2 * input.Timing.Dead;
             return primary.Bucket == Bucket.Start
                 ? []
@@ -209,7 +211,9 @@ internal static class PrimaryFailover
         };
     }
 
-    /// <summary>Whether a switchover is being rolled back, in which case the primary starts again.</summary>
+    /// <summary>
+    /// Whether a planned change of primary (switchover) is being rolled back. In that case the old primary starts again.
+    /// </summary>
     private static bool IsRollingBack(PlanInput input, Assignment assignment) =>
         input.State.Jobs.Values.Any(job =>
             job.State == JobState.Cancelling && job.Subjects.Contains(JobRules.SubjectOf(assignment.Instance))

@@ -29,9 +29,9 @@ internal static class ReleaseGate
     }
 
     /// <summary>
-    /// Orders the updates within a batch. Components with a 'release' hook are updated first, sorted by name, and the others
-    /// wait. A component that is not serving does not wait, because the hook may depend on it, such as a database that this
-    /// update repairs.
+    /// Orders the updates of components that were applied together. Components with a 'release' hook are updated first, sorted by
+    /// name, and the others wait. A component that is not serving does not wait, because the hook may depend on it. An example is
+    /// a broken database that this update repairs.
     /// </summary>
     private static string? FindPendingRelease(PlanInput input, Component component)
     {

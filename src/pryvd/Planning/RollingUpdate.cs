@@ -56,8 +56,9 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// Whether a follower's update must wait for a switchover caused by a reduced replica count. A restarting follower could not
-    /// take over, and the new version would appear to have failed.
+    /// Whether the follower's update must wait because the follower may soon replace its primary. This happens when a lower
+    /// replica count removes the primary. A restarting follower could not take over, and the new version would appear to have
+    /// failed.
     /// </summary>
     private static bool IsAboutToTakeOver(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -116,7 +117,7 @@ internal static class RollingUpdate
             .ToList();
         if (running.Count == 0 && trials.Count == 0)
         {
-            // All instances are stopped or on unavailable nodes.
+            // There is nothing to update: all instances are stopped or on unavailable nodes.
             return;
         }
 
@@ -133,8 +134,8 @@ internal static class RollingUpdate
             running.ForEach(item => builder.Wait(item with { ByTime = gate.ByTime }, $"{item.Reason}; {gate.Reason}"));
         }
 
-        // Record a wait for each updated instance that is still being checked. The leader plans again soon only if a wait is
-        // recorded.
+        // Record a wait for each updated instance whose health is still being checked. Without a recorded wait, the leader would
+        // not run the planner again soon.
         trials
             .Where(trial =>
                 trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
@@ -196,8 +197,8 @@ internal static class RollingUpdate
                 or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
 
     /// <summary>
-    /// Applies the new spec immediately if the instance needs no restart. Changed health checks are still rolled out gradually,
-    /// because a wrong check would stop all instances.
+    /// Applies the new spec immediately if the instance needs no restart. Changed health checks are an exception and are rolled
+    /// out gradually, because a wrong check would stop all instances.
     /// </summary>
     private static bool TryUpdateInPlace(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -211,7 +212,7 @@ internal static class RollingUpdate
             return false;
         }
 
-        // Reassign the ports, because the new spec may add or remove spare ports.
+        // Reassign the ports, because the new spec may add or remove the spare ports that start-first updates use.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
             var reason = $"{item.Reason}, which runs the same process: it is not restarted";
@@ -319,7 +320,7 @@ internal static class RollingUpdate
             return DataGates.StopDelay(builder.Input, item.Component, assignment);
         }
 
-        // Until 0.6: the code below handles clusters that contain nodes running version 0.4.
+        // Until 0.6: the code below is needed only for clusters in which some nodes still run version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
             const string copying = "first a copy of its data is made for a possible rollback";
@@ -358,7 +359,8 @@ internal static class RollingUpdate
         ?? Obstacle.FindInCapacity(slot, item.Component.Spec, item.Instance, item.Assignment!.Spec.Resources, parallel: null);
 
     /// <summary>
-    /// Handles a node that does not fit the new spec. The instance may move, unless its data ties it to the node.
+    /// Handles an instance whose node does not meet the requirements of the new spec. The instance may move to another node,
+    /// unless it must stay with its data.
     /// </summary>
     private static bool TryMoveAway(PlanBuilder builder, ClassifiedInstance item, string obstacle)
     {

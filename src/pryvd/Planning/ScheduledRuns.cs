@@ -4,9 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Classifies instances that run on a schedule. An instance is started when it is due. An execution that outlasts the interval is
-/// not interrupted, and the start times it overlaps are skipped. Start times missed for other reasons result in a single catch-up
-/// execution.
+/// Decides the planned action for instances that run on a schedule. An instance is started when it is due. If it is still running
+/// at its next start time, it is not interrupted and that start is skipped. If starts were missed for any other reason, the
+/// instance runs once to catch up.
 /// </summary>
 internal static class ScheduledRuns
 {

@@ -34,7 +34,7 @@ internal sealed class SpreadCounts(IReadOnlyList<string> spread)
             ),
         ];
 
-    /// <param name="position">The index of the failure domain in the spread.</param>
+    /// <param name="position">The index of the failure domain level in the component's 'spread' setting.</param>
     public int In(int position, string domain) => _domains[position].GetValueOrDefault(domain);
 
     public IReadOnlyList<int> In(string[] domains) =>

@@ -7,8 +7,8 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Chooses the standby node of each instance. Prefers a node that is in another failure domain and could run the instance. A
-/// standby moves only if its node is drained, is removed, or has been dead for the failover delay. Nothing changes while the
-/// instance's own node is unavailable, because the standby may be the last copy of the data.
+/// standby moves only if its node is drained, is removed, or has been dead for longer than the failover delay. A standby never
+/// moves while the instance's own node is unavailable, because it may be the last copy of the data.
 /// </summary>
 internal static class StandbyPlanner
 {
@@ -54,8 +54,8 @@ internal static class StandbyPlanner
     }
 
     /// <summary>
-    /// Plans the move of a standby to a new node. The move ends when the new standby is complete, and is undone if the instance's
-    /// data becomes unavailable before then.
+    /// Plans the move of a standby to a new node. The move ends when the new standby is complete. If the instance's data becomes
+    /// unavailable before then, the previous standby is used again.
     /// </summary>
     private static void PlanHandover(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
     {
@@ -180,7 +180,8 @@ internal static class StandbyPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// Returns one letter per failure domain, widest first: 'b' if both nodes share the domain, and 'a' if they do not.
+    /// Returns a sort key that prefers nodes in other failure domains than the instance's node. The key has one letter per domain
+    /// level, largest first: 'a' if the two nodes are in different domains, and 'b' if they share the domain.
     /// </summary>
     private static string DomainSortKey(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
         builder.Pool.Find(assignment.Node) is { } home

@@ -12,8 +12,8 @@ namespace Pryvd.Planning;
 public static class Succession
 {
     /// <summary>
-    /// Whether all nodes support in-sync tracking, which version 0.2 lacks. Without the tracking, the most up-to-date healthy
-    /// replica takes over.
+    /// Whether all nodes can track which followers are in sync; version 0.2 cannot. Without this tracking, the most up-to-date
+    /// healthy replica replaces a failed primary.
     /// </summary>
     public static bool IsSyncTracked(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Third) is null;
 
@@ -21,7 +21,9 @@ public static class Succession
     public static bool IsAvailable(ClusterState state, Assignment copy) =>
         state.Nodes.Find(copy.Node) is { IsUnresponsive: false, IsRemoved: false } && state.Running.IsServing(copy);
 
-    /// <summary>Returns the followers that were in sync and whose position is currently unknown.</summary>
+    /// <summary>
+    /// Returns the followers that were in sync with the primary but whose replication position is currently unknown.
+    /// </summary>
     public static IReadOnlyList<Assignment> UnavailableInSync(ClusterState state, Assignment primary) =>
         [
             .. state
@@ -30,8 +32,8 @@ public static class Succession
         ];
 
     /// <summary>
-    /// Returns a repairable fault on the replica's node, if any. Such a node may store writes that the other replicas lack. These
-    /// writes must not be discarded, because they become available again after the repair.
+    /// Returns a repairable fault on the replica's node, or null if there is none. A node with such a fault may store writes that
+    /// the other replicas lack. These writes must not be discarded, because they become available again after the repair.
     /// </summary>
     public static NodeCondition? FindNodeCondition(ClusterState state, Assignment primary) =>
         UnavailableInSync(state, primary)
@@ -41,7 +43,8 @@ public static class Succession
             ?.Condition;
 
     /// <summary>
-    /// Returns the cluster time since which the takeover has been waiting for other replicas, or null if it is not waiting.
+    /// Returns the cluster time since which the failover from this primary has been waiting for other replicas, or null if it is
+    /// not waiting.
     /// </summary>
     public static long? AwaitedSince(ClusterState state, Assignment primary) =>
         primary.AwaitingMs > 0
@@ -101,8 +104,8 @@ public static class Succession
     }
 
     /// <summary>
-    /// Whether the follower has reached the position that the primary last reported. A component may report no position for its
-    /// primary.
+    /// Whether the follower has reached the replication position that the primary last reported. Some components report no
+    /// position for their primary.
     /// </summary>
     internal static bool IsCaughtUp(PlanInput input, Assignment primary, Assignment follower)
     {

@@ -20,8 +20,10 @@ internal enum TrialResult
 internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string Reason, bool ByTime = false)
 {
     /// <summary>Evaluates the update progress of one instance.</summary>
-    /// <param name="isChecksOnly">True if the update changed only the health checks. In that case, only the node knows whether
-    /// the recorded status is older than the new checks.</param>
+    /// <param name="isChecksOnly">
+    /// True if the update changed only the health checks. The instance is then not restarted, so its recorded status may come
+    /// from the old checks. The node must confirm that the new checks have passed.
+    /// </param>
     /// <returns>Null if the update skips the instance, because the instance should not run or its node is unavailable.</returns>
     public static Trial? Evaluate(PlanBuilder builder, ClassifiedInstance item, bool isChecksOnly)
     {
@@ -53,8 +55,8 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
     }
 
     /// <summary>
-    /// Returns the wait reason while a healthy instance has not yet been healthy for the minimum time, otherwise null. The wait
-    /// detects crashes shortly after startup.
+    /// Returns a wait reason if the instance has been healthy for less than the required minimum time, otherwise null. Waiting
+    /// reveals crashes that happen shortly after startup.
     /// </summary>
     public static string? FindMinHealthyWait(PlanBuilder builder, ClassifiedInstance item) =>
         builder.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status
@@ -112,8 +114,8 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining };
 
     /// <summary>
-    /// Whether the instance's recorded status is current: the node has read the assignment, and the status matches the node's
-    /// latest report. The update does not wait for a node that is down for maintenance.
+    /// Whether the instance's recorded status is current. It is current if the node has read the assignment and the status
+    /// matches the node's latest report. The update does not wait for a node that is down for maintenance.
     /// </summary>
     private static bool HasReported(PlanBuilder builder, Assignment assignment) =>
         builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining }

@@ -38,7 +38,10 @@ internal static class UnsetVariables
         }
     }
 
-    /// <summary>Returns the variables that the spec uses, each with all names under which it may be set.</summary>
+    /// <summary>
+    /// Returns the cluster variables that the spec uses, each with the names that can provide its value. In a template,
+    /// <c>a.b</c> may also be an entry of a map named <c>a</c>.
+    /// </summary>
     public static IReadOnlyList<(string Key, IEnumerable<string> Names)> KeysOf(ComponentSpec spec) =>
         [
             .. ClusterVariables.KeysOf(spec).Select(key => (key, (IEnumerable<string>)[key])),

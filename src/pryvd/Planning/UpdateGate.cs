@@ -56,8 +56,8 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
     }
 
     /// <summary>
-    /// Decides the next step once all canaries are healthy. If the update policy defines a verification, the verification runs on
-    /// one canary. Otherwise the update waits for an operator.
+    /// Decides the next step once all canary instances are healthy. If the update policy defines a verification, the verification
+    /// runs on one canary. Otherwise the update waits for an operator.
     /// </summary>
     private static UpdateGate OnCanariesHealthy(
         PlanBuilder builder,

@@ -7,10 +7,10 @@ namespace Pryvd.Planning;
 /// <summary>Plans moves of users away from nodes that are low on CPU, memory or disk space.</summary>
 internal static class UserRebalancePlanner
 {
-    /// <summary>Nodes with this score or less are rebalanced.</summary>
+    /// <summary>Users are moved off nodes whose resource score is at most this value.</summary>
     public const int LowScore = 20;
 
-    /// <summary>Only nodes with at least this score receive users, so that users are not moved back.</summary>
+    /// <summary>Only nodes with at least this resource score receive users, so that users are not moved back and forth.</summary>
     public const int GoodScore = 60;
 
     /// <summary>Chooses a destination for the users of each instance on an overloaded node.</summary>

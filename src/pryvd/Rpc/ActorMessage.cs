@@ -1,6 +1,9 @@
 namespace Pryvd.Rpc;
 
-/// <summary>Converts an actor to and from its protobuf form, which is used in commands and between nodes.</summary>
+/// <summary>
+/// Converts an actor (the identity behind a request) to and from its protobuf form. That form is used in commands and in messages
+/// between nodes.
+/// </summary>
 internal static class ActorMessage
 {
     public static Pryv.Internal.V1.Actor ToProto(Model.Actor actor) =>

@@ -4,11 +4,11 @@ namespace Pryvd.Rpc
 {
     /// <summary>
     /// A request with an id that makes retries idempotent. Every generated message with a request_id field implements this
-    /// interface, except the reply that issues an id.
+    /// interface. The only exception is the reply that returns a newly created id.
     /// </summary>
     internal interface IIdentifiedRequest
     {
-        /// <summary>Empty until an id is assigned.</summary>
+        /// <summary>The request id, or an empty string if none has been assigned yet.</summary>
         string RequestId { get; set; }
     }
 

@@ -20,8 +20,8 @@ internal sealed class TimeoutStreamWriter<T>(IServerStreamWriter<T> stream, Time
         }
         catch (TimeoutException)
         {
-            // The message is already in the response and reaches the reader before the trailers. Cancelling the write would reset
-            // the stream and lose both.
+            // Do not cancel the pending write. The message is already buffered and reaches the reader before the error in the
+            // gRPC trailers. Cancelling would reset the stream and lose both the message and the error.
             throw TooSlow(position);
         }
     }

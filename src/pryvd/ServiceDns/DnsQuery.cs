@@ -85,7 +85,9 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
         return null;
     }
 
-    /// <summary>Reads the records after the question. Only the client's EDNS record is of interest.</summary>
+    /// <summary>
+    /// Reads the records that follow the question section. All records except the client's EDNS record are ignored.
+    /// </summary>
     private static bool TryReadRest(ReadOnlySpan<byte> bytes, int at, out int? size, out int version)
     {
         (size, version) = (null, 0);

@@ -7,7 +7,9 @@ namespace Pryvd.ServiceDns;
 
 /// <summary>A DNS reply, with its sections in wire order.</summary>
 /// <param name="IsAuthoritative">Whether the name is in a zone of this server.</param>
-/// <param name="Denial">The authority section of a negative answer, which says how long it may be cached.</param>
+/// <param name="Denial">
+/// The authority section of a negative answer. It tells the client how long the answer may be cached.
+/// </param>
 /// <param name="Additional">Records that the client would ask for next. Omitted if they do not fit.</param>
 internal sealed record DnsReply(
     DnsResult Result,
@@ -90,7 +92,8 @@ internal sealed record DnsReply(
 internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
 {
     /// <summary>
-    /// The TTL of all records. It is one second because an instance is removed from the routes one second before being stopped.
+    /// The TTL of all DNS records. An instance is removed from the routes one second before it is stopped, so cached records
+    /// expire in time.
     /// </summary>
     public const int TtlSeconds = 1;
 
@@ -122,7 +125,7 @@ internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
         new(owner, DnsType.Srv, [0, 0, 0, 0, (byte)(port >> 8), (byte)port, .. NameBytes(target)]);
 
     /// <summary>Creates the zone's SOA record.</summary>
-    /// <param name="serial">Increases with each change.</param>
+    /// <param name="serial">The zone's serial number, which increases with each change.</param>
     public static DnsRecord Authority(string zone, uint serial)
     {
         var numbers = new byte[20];

@@ -111,7 +111,7 @@ internal sealed class DnsServer : IAsyncDisposable
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
-            // The client is unreachable, and will retry if it needs to.
+            // Ignore the error. The client is unreachable, and will retry if it needs to.
         }
         finally
         {

@@ -7,7 +7,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.ServiceDns;
 
 /// <summary>
-/// All DNS names that the routes define, for one snapshot of the state. Each host name of a route is its own zone.
+/// All DNS names that the routes define, built from one version of the cluster state. Each host name of a route is a separate DNS
+/// zone.
 /// </summary>
 internal sealed class NameTable
 {
@@ -65,8 +66,8 @@ internal sealed class NameTable
 
             if (HostPattern.IsPerUser(route.Host))
             {
-                // Prefer the component spec that the running instances use. These instances still serve their old host names,
-                // even if the latest spec declares different names.
+                // Take the component from the route's running instances if there are any. These instances still serve their old
+                // host names, even if the latest spec declares different names.
                 if (
                     (
                         route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault()
@@ -128,7 +129,7 @@ internal sealed class NameTable
         }
     }
 
-    /// <summary>Null for a name that does not exist.</summary>
+    /// <summary>Returns the records of a DNS name, or null if the name does not exist.</summary>
     public Entry? Find(string name) =>
         _names.GetValueOrDefault(name)
         ?? HostPattern
@@ -157,8 +158,8 @@ internal sealed class NameTable
     }
 
     /// <summary>
-    /// Adds the records for a target: core.example gets addresses and SRV records, _http._tcp.core.example the SRV records of the
-    /// port http, and n1.core.example the addresses of node n1.
+    /// Adds the DNS records for one target of a route. For example, core.example gets address and SRV records.
+    /// _http._tcp.core.example gets the SRV records of the port named http. n1.core.example gets the addresses of node n1.
     /// </summary>
     private void Add(string host, RouteTarget target, ComponentSpec? spec, IPAddress[] addresses)
     {

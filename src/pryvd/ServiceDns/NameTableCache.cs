@@ -11,10 +11,13 @@ namespace Pryvd.ServiceDns;
 /// </summary>
 internal sealed class NameTableCache(NodeHost host) : IDisposable
 {
-    /// <summary>Limits rebuilds while the state changes rapidly. Clients cache answers for longer than this anyway.</summary>
+    /// <summary>
+    /// Minimum time between two rebuilds of the name table, which matters while the state changes rapidly. Clients cache answers
+    /// for longer than this anyway.
+    /// </summary>
     private static readonly TimeSpan MinRebuildInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How often node addresses that are host names are resolved again.</summary>
+    /// <summary>How often the host names of nodes are resolved to IP addresses again.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
 
@@ -74,7 +77,7 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
         return found.ToDictionary(item => item.name, item => item.Item2, StringComparer.Ordinal);
     }
 
-    /// <summary>If the lookup fails, the name keeps its previous addresses.</summary>
+    /// <summary>Resolves a node's host name. If the lookup fails, the previous addresses are returned.</summary>
     private async Task<IPAddress[]> AddressAsync(string name)
     {
         if (IPAddress.TryParse(name, out var address))

@@ -34,7 +34,9 @@ public sealed class ClusterClock
     /// <summary>Whether the cluster time differs widely from the nodes' clocks and has not been corrected yet.</summary>
     public bool IsSkewed => _time.ApartSince is not null;
 
-    /// <summary>The time to reset to if the cluster time is known to be far in the future; otherwise null.</summary>
+    /// <summary>
+    /// If the cluster time is known to be far in the future, the time to which it must be set back. Otherwise null.
+    /// </summary>
     public long? BackToMs => _time.BackToMs;
 
     private long WallMs => Math.Max(0, _clock.GetUtcNow().ToUnixTimeMilliseconds());

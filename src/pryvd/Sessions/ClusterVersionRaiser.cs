@@ -8,8 +8,9 @@ using Pryvd.Model;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Raises the cluster version before proposing the first command that requires the new version. An older node cannot apply the
-/// new command or the version change. Therefore neither is written to the log while an older node exists or is joining.
+/// Raises the cluster version before proposing the first command that requires the new version. A node that runs an older release
+/// could apply neither the command nor the version change. Therefore neither is written to the log while such a node is in the
+/// cluster or is joining.
 /// </summary>
 /// <param name="state">Returns the locally applied state.</param>
 /// <param name="confirm">Completes when all committed entries are applied locally; returns null if this node is not the
@@ -23,7 +24,9 @@ internal sealed class ClusterVersionRaiser(
 {
     private readonly SemaphoreSlim _lock = new(1);
 
-    /// <summary>Whether the command must be proposed through this class. Very few commands must.</summary>
+    /// <summary>
+    /// Whether the command needs a higher cluster version and must therefore be proposed through this class. This is rare.
+    /// </summary>
     public bool AppliesTo(CommandEnvelope command) =>
         (
             CommandVersions.PreferredBy(command) is > CommandVersions.First and var wanted

@@ -13,7 +13,9 @@ public sealed record DataFolder(string Path, string IdentityPath)
     /// <summary>Path of the marker file that is created once this node's removal from the cluster is confirmed.</summary>
     public string RemovedPath => System.IO.Path.Combine(Path, "removed");
 
-    /// <summary>How often the node has started from this disk; see <see cref="StartCount"/>.</summary>
+    /// <summary>
+    /// Path of the file that counts how often the node has started from this disk; see <see cref="StartCount"/>.
+    /// </summary>
     public string StartsPath => System.IO.Path.Combine(Path, "starts");
 
     /// <summary>

@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Tracks whether other nodes have verified this node's disk, meaning that it was not restored from an older image. The node
-/// cannot detect this alone, so the disk always starts as unverified. Until it is verified, its age records are not updated and
-/// instances with data do not start.
+/// Tracks whether other nodes have verified that this node's disk was not restored from an older image. The node cannot detect
+/// this alone, so the disk is unverified after every start. Until the disk is verified, instances with data do not start, and the
+/// records that show the disk's age are not updated.
 /// </summary>
 public sealed class DiskTrust
 {
@@ -40,8 +40,8 @@ public sealed class DiskTrust
     public void EndGrace() => Change(known => known with { IsGraceOver = true });
 
     /// <summary>
-    /// Allows one instance to start on an unverified disk. Called when the instance's standby is known not to be newer, or when
-    /// an operator chose the data on this disk.
+    /// Allows one instance to start on an unverified disk. Called when the instance's standby is known to be no newer than the
+    /// data on this disk, or when an operator chose to use that data.
     /// </summary>
     public void Release(InstanceId instance) => Change(known => known with { Released = known.Released.Add(instance) });
 

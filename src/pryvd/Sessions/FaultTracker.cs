@@ -37,7 +37,7 @@ public sealed class FaultTracker(ILogger logger, TimeProvider clock)
 
     /// <summary>Records a failure.</summary>
     /// <param name="work">Name of the blocked task, worded to fit in the middle of a sentence.</param>
-    /// <param name="failure">Logged only once while it keeps recurring.</param>
+    /// <param name="failure">The exception. If the same failure keeps recurring, it is logged only once.</param>
     public void Record(string work, Exception failure)
     {
         foreach (var expired in _last.Where(item => !IsActive(item.Value.At)))

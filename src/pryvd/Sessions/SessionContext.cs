@@ -61,8 +61,8 @@ public sealed class SessionContext(
     {
         lock (_homesLock)
         {
-            // Do not update the timestamp on an unverified disk, because that would hide the disk's age. A small backward jump in
-            // time is clock skew and is ignored.
+            // Do not update the timestamp until peers have verified the disk, because a new timestamp would hide that the disk
+            // was restored from an old image. Treat a small backward jump in time as clock skew, and ignore it.
             if (!Trust.IsVerified || (nowMs < _homesMs + minIntervalMs && nowMs > _homesMs - MaxSkewMs))
             {
                 return;

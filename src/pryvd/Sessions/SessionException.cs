@@ -12,8 +12,8 @@ public sealed class SessionException(string message) : Exception(message)
     public bool IsTemporary { get; init; }
 
     /// <summary>
-    /// The time when the instance data on the disk was last used. Set only if the disk was restored from an older image, in which
-    /// case the cluster state can be fetched from other nodes.
+    /// The time when the instance data on the disk was last used. Set only if the disk was restored from an older image. The node
+    /// can recover from that error by fetching the cluster state from other nodes.
     /// </summary>
     public long? DiskMs { get; init; }
 

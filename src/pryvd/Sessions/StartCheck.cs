@@ -11,9 +11,10 @@ using Pryvd.Peers.Links;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Asks the peers whether this node may start from its disk. There are four checks. A log from before a cluster recovery or
-/// restore is obsolete, and could form a second cluster. A clone of a running node must not start. A node whose disk lost
-/// acknowledged log entries must not vote. At the first start with this release, all peers must run a compatible version.
+/// Asks the peers whether this node may start from its disk. There are four checks. (1) The log must not be from before a cluster
+/// recovery or restore, because the node could then form a second cluster. (2) A clone of a running node must not start. (3) A
+/// node whose disk lost acknowledged log entries must not vote. (4) At the first start with this release, all peers must run a
+/// compatible version.
 /// </summary>
 internal static class StartCheck
 {
@@ -22,15 +23,19 @@ internal static class StartCheck
     /// <summary>Timeout of the version check at the first start with this release.</summary>
     private static readonly TimeSpan VersionCheckTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often a cloned machine reports itself to the original node.</summary>
+    /// <summary>How often a clone of a node contacts the original node, so that the cluster keeps reporting the clone.</summary>
     public static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs the startup checks against the peers.</summary>
     /// <param name="own">The ids of the local log. The member id is empty for an observer, which has no log.</param>
-    /// <param name="known">The last known members, including this node's previous address. The sequence is read before this
-    /// method returns.</param>
-    /// <returns>The highest log index that this member ever acknowledged, or the maximum index if peers have seen higher start or
-    /// uptime counters.</returns>
+    /// <param name="known">
+    /// The last known Raft members, including this node with its previous address. The sequence is enumerated before this method
+    /// returns.
+    /// </param>
+    /// <returns>
+    /// The highest log index that this member ever acknowledged. If peers have seen a higher start count or uptime than the disk
+    /// stores, the disk is outdated and the maximum possible index is returned.
+    /// </returns>
     /// <exception cref="SessionException">This node must not start.</exception>
     public static Task<LogIndex> RunAsync(
         LogIdentity own,
@@ -54,8 +59,8 @@ internal static class StartCheck
         + $"To rejoin, {context.HowToRejoin}";
 
     /// <summary>
-    /// Checks that no other machine runs as this node at any of the addresses. Answers from this process or from an earlier epoch
-    /// are ignored.
+    /// Checks that no other machine uses this node's id at any of the given addresses. Answers from this process itself, or from
+    /// a node in an earlier cluster epoch, are ignored.
     /// </summary>
     /// <exception cref="SessionException">The node is running elsewhere, so this machine is a clone.</exception>
     public static async Task RequireAloneAsync(
@@ -96,7 +101,9 @@ internal static class StartCheck
         }
     }
 
-    /// <summary>Keeps contacting the original machine, so that its cluster can report the clone.</summary>
+    /// <summary>
+    /// Runs on a clone of a node. Keeps contacting the original node, so that the cluster can report the clone.
+    /// </summary>
     public static async Task RemindAsync(SessionContext context, string peerAddress, Func<bool> isRefused, CancellationToken stop)
     {
         while (isRefused())
@@ -107,7 +114,7 @@ internal static class StartCheck
             }
             catch (SessionException)
             {
-                // Expected: the original is still running.
+                // This error is expected while the original node is still running.
             }
 
             await Task.WhenAny(Task.Delay(ReminderInterval, stop));
@@ -143,7 +150,8 @@ internal static class StartCheck
             .OfType<LinkAnswer>()
             .ToList();
 
-        // Check for a clone first. On a clone, following the advice in the other error messages would displace the original node.
+        // Check first whether this machine is a clone of a running node. The other checks print recovery advice, and following
+        // that advice on a clone would push the original node out of the cluster.
         await RequireAloneAsync(
             context,
             own.Epoch,
@@ -235,8 +243,8 @@ internal static class StartCheck
         }
         catch (Exception)
         {
-            // No listener, the wrong node, a timeout or an invalid answer. The regular link to this peer will hit the same error
-            // and report it.
+            // Ignore the failure: nothing is listening, the wrong node answered, the query timed out, or the answer was invalid.
+            // The regular connection to this peer will hit the same error and report it.
             return null;
         }
     }

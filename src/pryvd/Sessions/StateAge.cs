@@ -10,8 +10,8 @@ namespace Pryvd.Sessions;
 public sealed class StateAge
 {
     /// <summary>
-    /// Maximum number of queued samples. When the queue is full, the newest sample is overwritten, so the age may be
-    /// overestimated but never underestimated.
+    /// Maximum number of queued commit index samples. When the queue is full, the newest sample is overwritten. The age of the
+    /// state may then be overestimated, but never underestimated.
     /// </summary>
     private const int MaxSamples = 64;
 
@@ -43,7 +43,7 @@ public sealed class StateAge
         }
     }
 
-    /// <summary>Returns null if the age is unknown.</summary>
+    /// <summary>Returns the time since the local state was last known to be up to date, or null if that is unknown.</summary>
     public TimeSpan? GetAge(LogIndex applied, long now)
     {
         lock (_gate)

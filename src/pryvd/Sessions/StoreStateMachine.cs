@@ -146,7 +146,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
             _incoming?.Dispose();
             _incoming = null;
 
-            // Rename the file so that late chunks cannot overwrite it.
+            // Rename the received snapshot, so that chunks that arrive late cannot overwrite it.
             File.Move(IncomingPath, received, overwrite: true);
         }
 

@@ -3,7 +3,7 @@ namespace Pryvd.Snapshots;
 /// <summary>A set of the blocks of a file. Blocks are grouped in chunks, and each chunk has a mask with one bit per block.</summary>
 internal sealed class BlockSet
 {
-    /// <summary>The page size that databases typically write.</summary>
+    /// <summary>The block size in bytes. It equals the page size that databases typically write.</summary>
     public const int BlockBytes = 8 << 10;
 
     public const int BlocksPerChunk = 64;

@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Wraps the libc calls that address files relative to an open directory. Symbolic links therefore cannot redirect them, and
-/// names need not be UTF-8. Names are null-terminated. Each call returns -1 on failure.
+/// Wraps the libc calls that address files relative to an open directory. With these calls, symbolic links cannot redirect an
+/// operation, and file names need not be UTF-8. Names are null-terminated. Each call returns -1 on failure.
 /// </summary>
 internal static class DiskCalls
 {

@@ -213,6 +213,6 @@ internal sealed class DiskFolder : IDisposable
 /// <param name="reason">The system's error message.</param>
 internal sealed class DiskException(string name, string reason) : IOException($"{name} could not be copied: {reason}.")
 {
-    /// <summary>The message without the file name, which may be the name of a user.</summary>
+    /// <summary>The error message without the file name. File names can reveal the names of users.</summary>
     public string AnonymousMessage => $"a file could not be copied: {reason}";
 }

@@ -9,7 +9,9 @@ namespace Pryvd.Snapshots;
 /// <summary>Hashes the blocks of one file and reports the blocks that differ from the destination file.</summary>
 /// <param name="known">The file's entry in the previous manifest, or null.</param>
 /// <param name="copied">The block hashes of the destination file, which already has the correct length.</param>
-/// <param name="suspects">The blocks that may differ from <paramref name="known"/>, or null for all blocks.</param>
+/// <param name="suspects">
+/// The blocks that may differ from <paramref name="known"/>, or null if all blocks must be compared.
+/// </param>
 /// <param name="emit">Receives the changes. Called from several threads.</param>
 internal sealed class FileDiff(
     string path,
@@ -52,8 +54,9 @@ internal sealed class FileDiff(
     }
 
     /// <summary>
-    /// Waits for a write in progress to finish, by seeking, which acquires the file's lock. The kernel sets ctime when a write
-    /// starts. A long write could otherwise continue after the file was read, without updating ctime.
+    /// Waits for a write in progress to finish. Seeking does this, because it acquires the file's lock. The kernel updates ctime
+    /// only when a write starts. Without the wait, a long write could change the file after it was read, and ctime would not show
+    /// the change.
     /// </summary>
     public static void AwaitWriters(SafeFileHandle file) => DiskCalls.Seek(file, 0, SeekData);
 
@@ -165,8 +168,8 @@ internal sealed class FileDiff(
     }
 
     /// <summary>
-    /// Reads part of the file. If the file was truncated in the meantime, the missing bytes are zeros and the next pass reads the
-    /// file again.
+    /// Reads part of the file. If the file was truncated in the meantime, the missing bytes are returned as zeros, and the next
+    /// scan reads the file again.
     /// </summary>
     private void Read(Span<byte> buffer, long offset)
     {

@@ -60,7 +60,7 @@ internal readonly record struct FileMetadata(uint Permissions, uint User, uint G
     /// <exception cref="IOException">An attribute could not be set.</exception>
     public void Apply(DiskFolder folder, string name, bool isLink)
     {
-        // Change the owner first, because that clears some mode bits and extended attributes.
+        // Change the owner first, because changing the owner clears some mode bits and extended attributes.
         var key = DiskFolder.NameOf(name);
         Require(DiskCalls.ChangeOwner(folder.Handle, key, User, Group, Libc.SymlinkNoFollow));
         ApplyExtended(PathOf(folder, name));

@@ -3,9 +3,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Determines which file change times (ctime) can be trusted while a folder is in use. Only times from before a file system flush
-/// are trusted. The reason is that a write to a memory-mapped page updates ctime only if the page was flushed since its previous
-/// write.
+/// Determines which file change times (ctime) can be trusted while a folder is in use. A write to a memory-mapped page updates
+/// ctime only if the page was flushed since its previous write. Therefore only change times from before a file system flush are
+/// trusted.
 /// </summary>
 internal sealed class FlushTimes
 {

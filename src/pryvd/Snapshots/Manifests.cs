@@ -10,7 +10,9 @@ internal enum ManifestDetail
     /// <summary>Includes file names, contents and links, which every file system preserves exactly.</summary>
     Content,
 
-    /// <summary>Also the metadata. Nodes exchange this form.</summary>
+    /// <summary>
+    /// Includes the file metadata in addition to names, contents and links. Nodes exchange manifests in this form.
+    /// </summary>
     Portable,
 
     /// <summary>Also includes inode numbers and change times, which are valid only on this node.</summary>
@@ -21,7 +23,9 @@ internal enum ManifestDetail
 /// <param name="Id">A random text that differs each time that a manifest is saved.</param>
 internal sealed record StoredManifest(string Id, TreeEntry Root);
 
-/// <summary>Reads, writes and identifies manifests.</summary>
+/// <summary>
+/// Reads, writes and identifies manifests. A manifest lists the files of a folder with their metadata and block hashes.
+/// </summary>
 internal static class Manifests
 {
     /// <summary>The deepest nesting of folders that is copied. A path of 4,096 bytes cannot have more levels.</summary>
@@ -65,7 +69,7 @@ internal static class Manifests
     }
 
     /// <summary>Saves a manifest without flushing it. Failure is harmless: the next scan reads more files.</summary>
-    /// <returns>The new <see cref="StoredManifest.Id"/>, or null if the disk refused the file.</returns>
+    /// <returns>The new <see cref="StoredManifest.Id"/>, or null if the file could not be written.</returns>
     public static string? TrySave(string file, string bootId, TreeEntry root)
     {
         var (id, temporary) = (RandomNumberGenerator.GetHexString(IdLength), $"{file}.tmp");

@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Records which files have been read since the manifest was saved. After an interruption, the next attempt skips these files. A
-/// long transfer therefore finishes even if the connection keeps breaking.
+/// Records which files a snapshot transfer has read since the manifest was saved. After an interruption, the next attempt skips
+/// these files. A long transfer therefore finishes even if the connection keeps breaking.
 /// </summary>
 internal sealed class ReadJournal(string file, string bootId) : IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or FormatException)
         {
-            // The journal is missing, or ends here.
+            // The journal is missing, or its end has been reached. Use the entries that were read so far.
         }
 
         return files.Count == 0 ? null : Merge(manifest, files, depth: 0);

@@ -12,18 +12,21 @@ namespace Pryvd.Snapshots;
 /// <param name="folder">The folder that stores the clones. It must be on the same file system as the files.</param>
 internal sealed class ReflinkTracker(string folder) : IBlockTracker
 {
-    /// <summary>Smaller files are simply read.</summary>
+    /// <summary>Minimum size of a file whose changed blocks are tracked. Smaller files are read completely.</summary>
     public const long MinFileBytes = 4 << 20;
 
     /// <summary>A clone's length is a multiple of this size, which is the largest block size of any file system.</summary>
     private const long Alignment = 64 << 10;
 
-    /// <summary>The file ranges that were read but not cloned while the instance was paused. Null means the whole file.</summary>
+    /// <summary>
+    /// The file ranges that were read while the instance was paused, and were therefore not updated in the reflink clone. Null
+    /// means the whole file.
+    /// </summary>
     private readonly List<(string Clone, List<ByteRange>? Ranges)> _outdated = [];
 
     /// <summary>
-    /// Whether the instance is paused. During a pause, clones are compared but not updated. Call <see cref="ForgetOutdated"/>
-    /// afterwards.
+    /// Whether the instance is paused. During a pause, files are compared with their reflink clones, but the clones are not
+    /// updated. Call <see cref="ForgetOutdated"/> afterwards.
     /// </summary>
     public bool IsPaused { get; set; }
 
@@ -34,7 +37,7 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
             return null;
         }
 
-        // A file is cloned only when it is first modified, so write-once files need no clone.
+        // A reflink clone is created only when a file is first modified, so files that are written once never get a clone.
         var name = CloneOf(path);
         var isTracked = known is { Length: >= MinFileBytes } && known.Name == Path.GetFileName(path);
         using var clone = isTracked ? OpenClone(name, stat) : null;
@@ -52,7 +55,8 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     }
 
     /// <summary>
-    /// Removes outdated blocks from the clones. These blocks were read but not cloned while the instance was paused.
+    /// Removes outdated blocks from the reflink clones. A block is outdated if it was read while the instance was paused, because
+    /// clones are not updated during a pause.
     /// </summary>
     public void ForgetOutdated()
     {
@@ -68,7 +72,7 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
         _outdated.Clear();
     }
 
-    /// <summary>Deletes the clones of files that no longer exist or have become small.</summary>
+    /// <summary>Deletes the reflink clones of files that no longer exist or have become too small to track.</summary>
     public void Prune(TreeEntry manifest)
     {
         var clones = Directory.GetFiles(folder).ToHashSet(StringComparer.Ordinal);
@@ -98,8 +102,8 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
         Libc.Allocate((int)clone.DangerousGetHandle(), Libc.PunchHole, range.Start, range.End - range.Start) == 0;
 
     /// <summary>
-    /// Clones the given file ranges. This must happen before they are read, so that any later write is detected as an unshared
-    /// block.
+    /// Updates the given ranges in the file's reflink clone. Call this before reading the ranges. Any later write then shows up
+    /// as a block that the file no longer shares with the clone.
     /// </summary>
     private static bool TryUpdate(SafeFileHandle file, SafeFileHandle clone, long length, List<ByteRange> ranges)
     {

@@ -10,7 +10,7 @@ internal readonly record struct ByteRange(long Start, long End);
 /// <summary>Creates reflinks (disk blocks shared between files), and finds the blocks that two files no longer share.</summary>
 internal static class Reflinks
 {
-    // Requests from linux/fs.h.
+    // The ioctl request numbers from linux/fs.h.
     private const uint CloneRequest = 0x40049409;
     private const uint CloneRangeRequest = 0x4020940d;
     private const uint MapRequest = 0xc020660b;
@@ -22,8 +22,8 @@ internal static class Reflinks
     private const long FlushFirst = 1;
 
     /// <summary>
-    /// The flags LAST, MERGED and SHARED. With any other flag, such as for compressed, inline or unwritten data, the address of
-    /// an extent does not identify its content.
+    /// The extent flags LAST, MERGED and SHARED, which do not affect the comparison. With any other flag, such as for compressed,
+    /// inline or unwritten data, equal disk addresses do not prove equal content.
     /// </summary>
     private const uint HarmlessFlags = 0x1 | 0x1000 | 0x2000;
 
@@ -33,7 +33,8 @@ internal static class Reflinks
     /// <summary>Whether files in the folder can share blocks.</summary>
     public static bool AreSupported(string folder)
     {
-        // O_TMPFILE includes O_DIRECTORY, which is the bit below O_NOFOLLOW on every architecture.
+        // Build O_TMPFILE, which includes the O_DIRECTORY bit. That bit differs between architectures, but is always the bit
+        // below O_NOFOLLOW.
         var flags = 0x400000 | (Libc.NoFollow >> 1) | Libc.ReadWrite | Libc.CloseOnExec;
         using var one = Libc.OpenOrCreate(folder, flags, mode: 0);
         using var other = Libc.OpenOrCreate(folder, flags, mode: 0);

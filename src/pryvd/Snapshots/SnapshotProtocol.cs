@@ -42,13 +42,13 @@ internal sealed class MessageWriter(Stream output) : IDisposable
     private Timer? _keepAlive;
     private long _previousWriteAt = Stopwatch.GetTimestamp();
 
-    /// <summary>How far the writes are ahead of the rate limit.</summary>
+    /// <summary>How far the sender is ahead of the schedule that the rate limit allows.</summary>
     private TimeSpan _lead;
 
     /// <summary>The rate limit for file contents, or 0 for none.</summary>
     public long BytesPerSecond { get; init; }
 
-    /// <summary>Ends a wait for the rate limit.</summary>
+    /// <summary>Cancelled when the other node disconnects. This interrupts any rate limit delay.</summary>
     public CancellationToken Disconnected { get; set; }
 
     public void StartKeepAlive() => _keepAlive ??= new Timer(_ => KeepAlive(), null, KeepAliveInterval, KeepAliveInterval);

@@ -2,8 +2,10 @@ namespace Pryvd.Snapshots;
 
 /// <summary>Receives a snapshot from a <see cref="SnapshotSender"/> and verifies the result.</summary>
 /// <param name="present">The existing local folder on which the sender's changes are based.</param>
-/// <param name="openTarget">Returns the folder to modify: either <paramref name="present"/> or a folder with equal content.
-/// Called before the first change, and never if nothing has changed.</param>
+/// <param name="openTarget">
+/// Returns the folder to modify: either <paramref name="present"/> or a folder with equal content. Called before the first change
+/// is applied. Not called if nothing has changed.
+/// </param>
 internal sealed class SnapshotReceiver(TreeReplica present, Func<TreeReplica> openTarget)
 {
     private const int BufferBytes = 256 << 10;

@@ -16,8 +16,9 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private const int BytesPerChange = 300;
 
     /// <summary>
-    /// Files modified within this time before a Btrfs snapshot are compared again in the next snapshot. Without a pause, a
-    /// snapshot can contain a write's new change time but only part of its data.
+    /// Files modified within this time before a Btrfs snapshot are compared again in the next snapshot. If the instance is not
+    /// paused, a snapshot can be taken in the middle of a write. It then has the file's new change time but only part of the new
+    /// data.
     /// </summary>
     private const long SubvolumeMarginNanos = 60_000_000_000;
 
@@ -30,7 +31,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly ReadJournal _journal = new(state.JournalFile, bootId);
 
-    /// <summary>The manifest of the folder at the last pass.</summary>
+    /// <summary>The manifest of the source folder as of the last copy pass.</summary>
     private TreeEntry _known = Manifests.Empty;
 
     /// <summary>The manifest that the receiver's folder will have after applying all changes sent so far.</summary>
@@ -38,8 +39,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
 
     /// <summary>
     /// Pauses the processes that write to the folder, runs an action, and returns the pause duration in milliseconds. Throws
-    /// <see cref="SnapshotException"/> if the pause ended before the action finished. If null, a single pass is made, which is
-    /// consistent only if nothing writes to the folder.
+    /// <see cref="SnapshotException"/> if the pause ended before the action finished. If this property is null, the folder is
+    /// copied in a single pass. That copy is consistent only if nothing writes to the folder.
     /// </summary>
     public Func<Action<CancellationToken>, int>? Pause { get; init; }
 
@@ -56,8 +57,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
 
     private long ElapsedMs => (long)Stopwatch.GetElapsedTime(_startedAt).TotalMilliseconds;
 
-    /// <param name="input">From the receiver.</param>
-    /// <param name="output">To the receiver.</param>
+    /// <param name="input">Data from the receiver.</param>
+    /// <param name="output">Data to the receiver.</param>
     /// <exception cref="IOException">No snapshot was sent.</exception>
     public void Run(Stream input, Stream output)
     {
@@ -168,7 +169,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         DurableFile.CreateFolder(Path.GetDirectoryName(state.References)!);
         DurableFile.CreateFolder(state.References);
 
-        // Flush first, so that little is left to flush during the pause.
+        // Flush the file system now, so that little is left to flush while the instance is paused.
         var (settled, afterMs) = (new FlushTimes().Flush(root, device: 0), ElapsedMs);
         var (isTaken, pausedMs) = SnapshotSubvolume();
         if (!isTaken)

@@ -6,8 +6,10 @@ namespace Pryvd.Snapshots;
 /// Cached state from the last snapshot of a folder. If the cache is missing, the next snapshot just reads more data.
 /// </summary>
 /// <param name="ManifestFile">The manifest of the last snapshot. Its folder must exist.</param>
-/// <param name="References">The folder for the reference data: the last Btrfs snapshot, or clones of large files. It is on the
-/// same file system as the data, and keeps overwritten blocks allocated.</param>
+/// <param name="References">
+/// The folder for the data that changed files are compared with: the last Btrfs snapshot, or reflink clones of large files. The
+/// folder is on the same file system as the source. Its content uses disk space, because overwritten blocks stay allocated.
+/// </param>
 internal sealed record SourceState(string ManifestFile, string References)
 {
     /// <summary>
@@ -25,13 +27,14 @@ internal sealed record SourceState(string ManifestFile, string References)
     public string CurrentSnapshot => $"{References}/current";
 
     /// <summary>
-    /// Path of the file that stores the id of the manifest matching the reference data. The file is absent while that data is
-    /// being modified.
+    /// Path of the file that records which manifest the reference data (Btrfs snapshot or file clones) matches. The file is
+    /// absent while that data is being modified.
     /// </summary>
     private string OwnerFile => $"{References}/manifest-id";
 
     /// <summary>
-    /// When the reference data (Btrfs snapshot or file clones) was last updated. Far in the past if that data is invalid.
+    /// When the reference data (Btrfs snapshot or file clones) was last updated. If that data is invalid, the result is a date
+    /// far in the past.
     /// </summary>
     public DateTime ReferencesUpdatedAt => File.GetLastWriteTimeUtc(OwnerFile);
 
@@ -41,7 +44,7 @@ internal sealed record SourceState(string ManifestFile, string References)
         return disk.AvailableFreeSpace >= disk.TotalSize * MinFreeFraction;
     }
 
-    /// <summary>Returns null if another process is using this state.</summary>
+    /// <summary>Locks the cached snapshot state. Returns null if another process holds the lock.</summary>
     public LockFile? TryLock() => LockFile.TryAcquire($"{ManifestFile}.lock", out _);
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace Pryvd.Snapshots;
 /// <param name="previous">The snapshot that the previous manifest describes.</param>
 internal sealed class SubvolumeTracker(DiskFolder previous) : IBlockTracker
 {
-    /// <summary>Smaller files are simply read.</summary>
+    /// <summary>Minimum size of a file whose changed blocks are tracked. Smaller files are read completely.</summary>
     private const long MinFileBytes = 1 << 20;
 
     public BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known)

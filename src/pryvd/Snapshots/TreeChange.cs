@@ -21,7 +21,7 @@ internal enum ChangeKind : byte
     Resize = 5,
     Write = 6,
 
-    /// <summary>Turns a range into a hole.</summary>
+    /// <summary>Fills a byte range of the file with zeros by punching a hole.</summary>
     Zero = 7,
 
     SetMetadata = 8,

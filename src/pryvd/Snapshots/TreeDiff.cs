@@ -1,9 +1,11 @@
 namespace Pryvd.Snapshots;
 
-/// <summary>The result of one pass over a folder.</summary>
+/// <summary>The result of one scan that compares a source folder with its destination.</summary>
 /// <param name="Manifest">Describes the files as they were read. The destination matches it once the changes are applied.</param>
-/// <param name="IsQuiet">Whether nothing changed since the previous manifest. If so, the manifest is a consistent snapshot as of
-/// the start of the pass, even without a pause.</param>
+/// <param name="IsQuiet">
+/// Whether nothing changed since the previous manifest. If so, the manifest describes a consistent snapshot as of the start of
+/// the scan, even if the instance was not paused.
+/// </param>
 internal sealed record PassResult(TreeEntry Manifest, bool IsQuiet);
 
 /// <summary>
@@ -17,25 +19,28 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     private readonly Lock _emitLock = new();
 
     /// <summary>
-    /// For each hard-linked file: the first path found, and whether the destination file was recreated with a new inode.
+    /// For each file with several hard links: the first path at which it was found, and whether the destination file was
+    /// recreated with a new inode.
     /// </summary>
     private readonly Dictionary<FileIdentity, (string Path, bool IsNew)> _firstNames = [];
 
     private long _changes;
     private bool _sawChange;
 
-    /// <summary>Null to read changed files completely.</summary>
+    /// <summary>Finds the changed blocks of a file. If null, changed files are read completely.</summary>
     public IBlockTracker? Tracker { get; init; }
 
     /// <summary>Records the files that were read, or null.</summary>
     public ReadJournal? Journal { get; init; }
 
-    /// <summary>Uses half of the processors, leaving the rest for the running instances.</summary>
+    /// <summary>
+    /// The number of threads for background scans: half of the processors, which leaves the rest for the running instances.
+    /// </summary>
     public static int BackgroundThreads => Math.Max(1, Environment.ProcessorCount / 2);
 
     public int Threads { get; init; } = BackgroundThreads;
 
-    /// <summary>Runs one pass over the folder.</summary>
+    /// <summary>Scans the source folder once and emits the changes.</summary>
     /// <param name="known">The previous manifest of the source folder.</param>
     /// <param name="copy">The manifest of the destination folder. The pass is fastest if both manifests are the same
     /// object.</param>
@@ -91,8 +96,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             }
         }
 
-        // If an entry vanished during the pass, this folder's change time cannot be trusted. Renaming a parent folder can bring
-        // the entry back without updating that time.
+        // If an entry vanished during the scan, do not trust this folder's change time. The entry may only seem to be gone
+        // because a parent folder was renamed. It can then reappear without any update to this folder's change time.
         var result = found.Entry with
         {
             Children = [.. entries],
@@ -102,8 +107,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     }
 
     /// <summary>
-    /// Returns the matching destination entry for each source entry, and deletes unmatched destination entries. A file renamed
-    /// within the folder is also renamed at the destination, and is compared with its entry under the old name.
+    /// Returns the matching destination entry for each source entry, and deletes unmatched destination entries. If a file was
+    /// renamed within the folder, it is renamed at the destination too, and is compared with the entry for its old name.
     /// </summary>
     private TreeEntry?[] Match(string path, ScannedEntry[] children, TreeEntry? known, TreeEntry[] copies)
     {
@@ -175,7 +180,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             return found.Entry with { FirstPath = first.Path, Length = length, Hashes = [] };
         }
 
-        // An additional hard link at the destination shares its inode with another path, so it cannot be updated in place.
+        // Update the destination entry in place only if that is safe. For example, an additional hard link shares its inode with
+        // another path, which would change too.
         var reusable = CanUpdate(copy, found.Entry) ? copy : null;
         var entry =
             found.Entry.Kind == DiskEntry.FileKind
@@ -255,7 +261,9 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
         return Finish(path, entry, copy, changesBefore);
     }
 
-    /// <summary>Sets the metadata last, because the other changes alter times, mode bits and capabilities.</summary>
+    /// <summary>
+    /// Sets the entry's metadata. This must come last, because the other changes alter times, mode bits and capabilities.
+    /// </summary>
     private TreeEntry Finish(string path, TreeEntry entry, TreeEntry? copy, long changesBefore)
     {
         if (_changes != changesBefore || copy?.Metadata != entry.Metadata || copy.Name != entry.Name)
@@ -266,6 +274,6 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
         return entry;
     }
 
-    /// <summary>Identifies a file. The file type is included because an inode number can be reused during a pass.</summary>
+    /// <summary>Identifies a file. The file type is included because an inode number can be reused during a scan.</summary>
     private readonly record struct FileIdentity(uint Device, ulong Inode, uint Kind, ulong NodeDevice, string Target);
 }

@@ -4,7 +4,7 @@ namespace Pryvd.Snapshots;
 /// Describes a file, or a folder with everything below it. The entry of a top folder is called a manifest. Entries are
 /// immutable, and a new manifest shares its unchanged entries with the previous one.
 /// </summary>
-/// <param name="Name">One character per byte. The name of a top folder is empty.</param>
+/// <param name="Name">The file name, with one character per byte. Empty for the top folder.</param>
 /// <param name="Kind">The file type bits of the mode.</param>
 internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
 {
@@ -19,7 +19,9 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     /// </summary>
     public string FirstPath { get; init; } = "";
 
-    /// <summary>The hashes of a file's blocks, by chunk. The element of a chunk that is all zeros is null.</summary>
+    /// <summary>
+    /// The hashes of a file's blocks, with one array per chunk. The array is null for a chunk that contains only zeros.
+    /// </summary>
     public ulong[]?[] Hashes { get; init; } = [];
 
     /// <summary>The entries of a folder, sorted by name.</summary>

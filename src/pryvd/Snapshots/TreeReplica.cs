@@ -10,10 +10,10 @@ internal sealed class TreeReplica : IDisposable
     private readonly string _bootId;
     private readonly TreePatcher _patcher;
 
-    /// <summary>Opens a copy, and reads the files that have changed since its manifest was saved.</summary>
+    /// <summary>Opens a destination folder, and reads the files that have changed since its manifest was saved.</summary>
     /// <param name="folder">An existing folder without mounts in it.</param>
-    /// <param name="manifestFile">Null if the manifest is not saved.</param>
-    /// <exception cref="IOException">The copy cannot be read.</exception>
+    /// <param name="manifestFile">The file in which the manifest is saved, or null to not save it.</param>
+    /// <exception cref="IOException">The folder cannot be read.</exception>
     public TreeReplica(string folder, string? manifestFile, string bootId)
     {
         (Folder, _manifestFile, _bootId, _patcher) = (folder, manifestFile, bootId, new TreePatcher(folder));
@@ -25,7 +25,7 @@ internal sealed class TreeReplica : IDisposable
 
     public string Folder { get; }
 
-    /// <summary>The content at the last scan.</summary>
+    /// <summary>Describes the folder's content as of the last scan.</summary>
     public TreeEntry Manifest { get; private set; }
 
     /// <inheritdoc cref="TreePatcher.Apply"/>

@@ -2,9 +2,11 @@ namespace Pryvd.Snapshots;
 
 /// <summary>The scan result for one path.</summary>
 /// <param name="Known">The entry in the previous manifest, or null.</param>
-/// <param name="Entry">The current entry. It includes hashes and children only if it is the same object as
-/// <paramref name="Known"/>.</param>
-/// <param name="Stat">Null if the path and everything below it are unchanged and have no hard links.</param>
+/// <param name="Entry">
+/// The current entry. Block hashes and children are present only if the entry is unchanged, in which case it is the same object
+/// as <paramref name="Known"/>.
+/// </param>
+/// <param name="Stat">The file's metadata. Null if the path and everything below it are unchanged and have no hard links.</param>
 /// <param name="Children">The folder's entries, if <paramref name="Stat"/> is set.</param>
 internal readonly record struct ScannedEntry(TreeEntry? Known, TreeEntry Entry, DiskEntry? Stat, ScannedEntry[]? Children)
 {
@@ -25,7 +27,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
     private const int LargeFolderEntries = 1_000;
     private const long NanosPerSecond = 1_000_000_000;
 
-    /// <summary>Whether any entry differed from the manifest or could not be trusted.</summary>
+    /// <summary>Whether any entry differed from the manifest or had a change time that could not be trusted.</summary>
     public bool SawChange { get; private set; }
 
     public ScannedEntry Scan(DiskFolder root, TreeEntry known) => ScanFolder(root, "", known, depth: 0)!.Value;
@@ -90,7 +92,8 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
             return new ScannedEntry(known, Describe(folder, name, stat, limit), stat, null);
         }
 
-        // Report a hard-linked file even if it is unchanged, because a different link may now be found first.
+        // Report a file with several hard links even if it is unchanged. The manifest stores the content under the first link
+        // found, and that may now be a different link.
         return stat.Links > 1 ? new ScannedEntry(known, known, stat, null) : ScannedEntry.Unchanged(known);
     }
 
@@ -98,7 +101,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
     {
         SawChange = true;
 
-        // A time without a fraction suggests a file system that stores only whole seconds.
+        // A change time without fractional seconds suggests that the file system stores only whole seconds.
         var latestChange = stat.Changed + (stat.Changed % NanosPerSecond == 0 ? 2 * NanosPerSecond : 0);
         return new TreeEntry(name, stat.Mode & DiskEntry.KindBits, FileMetadata.Read(folder, name, stat))
         {

@@ -60,7 +60,10 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         );
     }
 
-    /// <summary>Fills in the port of checks and routes. A spec with a single port does not have to name it.</summary>
+    /// <summary>
+    /// Sets the default port in health checks and routes that name no port. If a spec has only one port, its checks and routes
+    /// need not name it.
+    /// </summary>
     private static ComponentSpec WithDefaultPort(string port, ComponentSpec spec) =>
         spec with
         {

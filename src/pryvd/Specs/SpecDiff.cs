@@ -63,8 +63,8 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
             .Where(field => field.Old != field.New && !IsListAppearing(field));
 
     /// <summary>
-    /// Whether the change only adds or removes an empty list. Such changes are hidden, because the list's entries are reported
-    /// individually.
+    /// Whether the change only adds or removes an empty list. Such a change is not shown, because added and removed list entries
+    /// are reported individually.
     /// </summary>
     private static bool IsListAppearing(FieldChange field) => (field.Old, field.New) is ("[]", "") or ("", "[]");
 
@@ -78,7 +78,10 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         return fields;
     }
 
-    /// <summary>Replaces the internal run-once check with `run: once`, as written in the component file.</summary>
+    /// <summary>
+    /// Replaces the fields of the internal health check that implements `run: once` with that key, as written in the component
+    /// file.
+    /// </summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
         var checkPaths = fields

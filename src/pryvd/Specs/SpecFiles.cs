@@ -291,7 +291,8 @@ public static class SpecFiles
             return true;
         }
 
-        // A missing artifact is reported once, and the other rules are still checked.
+        // If the artifact is missing, report that once and continue with a placeholder, so that the other rules are still
+        // checked.
         var pinned = builder.Sha256;
         var isProvided =
             file.ClusterArtifacts.TryGetValue(pinned, out var info)

@@ -5,7 +5,7 @@ namespace Pryvd.Specs;
 /// <summary>Parses Liquid templates. Includes are not supported, so every template is self-contained.</summary>
 public static class Template
 {
-    // Created on first use, because most nodes have no templates.
+    // The Liquid parser. It is created on first use, because most nodes have no templates.
     private static readonly Lazy<FluidParser> Parser = new(() => new FluidParser());
 
     /// <summary>Returns the template's syntax error with its line number, or an empty string if it is valid.</summary>

@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// An immutable list of the newest events, which may not be on disk yet. Successive lists share one array, so only the most
-/// recent list may be appended to.
+/// An immutable list of the newest events, which may not be on disk yet. Appending returns a new list that shares its array with
+/// the old list, so only the most recent list may be appended to.
 /// </summary>
 internal readonly struct EventTail
 {

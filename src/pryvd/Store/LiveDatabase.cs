@@ -50,7 +50,7 @@ internal sealed class LiveDatabase : IDisposable
             var applied = AppliedRow.Read(writer);
             var published = Load(writer, applied.StoreProgress);
             var checkpointer = Track(opened, OpenForWriting(path));
-            // A FULL checkpoint waits this long for readers of old pages, and blocks row writes meanwhile.
+            // Limit how long a FULL checkpoint waits for readers of old pages, because row writes are blocked during that wait.
             checkpointer.Execute("PRAGMA busy_timeout = 100");
             var reader = Track(opened, Database.Open(path, DatabaseMode.ReadWrite));
             reader.Execute(ReadPool.Settings);
@@ -120,8 +120,8 @@ internal sealed class LiveDatabase : IDisposable
     public bool TryFlush() => _pending.TryFlush();
 
     /// <summary>
-    /// Like <see cref="Flush"/>, but also makes the rows durable in the database file. Returns the durable index, which on a full
-    /// disk covers only what could be written.
+    /// Like <see cref="Flush"/>, but also makes the rows durable in the database file. Returns the log index up to which rows are
+    /// durable. On a full disk, that index may be lower than the applied index.
     /// </summary>
     public LogIndex Checkpoint()
     {

@@ -11,7 +11,8 @@ namespace Pryvd.Store;
 public sealed class LocalStore : IDisposable
 {
     /// <summary>
-    /// Maximum size of a value. It fits the agent's records for a thousand instances with dozens of files each.
+    /// Maximum size of a value. The limit is large enough for the node's records of a thousand instances with dozens of files
+    /// each.
     /// </summary>
     public const int MaxValueBytes = 8 << 20;
 
@@ -36,7 +37,7 @@ public sealed class LocalStore : IDisposable
         var isNew = !File.Exists(path);
         if (isNew)
         {
-            // SQLite gives its auxiliary files the same mode as this file.
+            // Create the file with the intended permissions first. SQLite gives its auxiliary files the same permissions.
             new FileStream(
                 path,
                 new FileStreamOptions
@@ -150,8 +151,8 @@ public sealed class LocalStore : IDisposable
     }
 
     /// <summary>
-    /// Runs a database action. If SQLite cannot create an auxiliary file, deletes one file of the disk reserve and retries,
-    /// because the disk may be out of inodes.
+    /// Runs a database action. If SQLite cannot create an auxiliary file, the disk may be out of inodes. This method then deletes
+    /// one of the files that reserve disk space, and retries.
     /// </summary>
     private static T Guarded<T>(string path, Func<T> action)
     {

@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Tracks the oldest request id whose reply may not be on disk yet. Requests are tracked in two batches. The result is
-/// conservative: a request counts as pending until its whole batch is written.
+/// Tracks the oldest request id whose reply may not be on disk yet. Requests are grouped in two batches instead of being tracked
+/// individually. A request therefore counts as pending until its whole batch is on disk.
 /// </summary>
 internal sealed class OldestPendingRequest
 {

@@ -1,27 +1,31 @@
 namespace Pryvd.Store;
 
 /// <summary>
-/// Caches the oldest rows of a table, because they are checked before each command. Rows are read in pages and kept sorted, so
-/// all nodes see the same oldest rows.
+/// Caches the oldest rows of a table, because those rows are checked before each command is applied. Rows are read in pages and
+/// kept sorted, so all nodes see the same oldest rows.
 /// </summary>
 /// <param name="maxCached">Maximum number of rows in memory. Further rows are read from disk on demand, which blocks
 /// commands.</param>
 /// <param name="isAppendOnly">Whether each new row sorts after all others. If true, new rows are cached too, so disk reads stop
 /// once all older rows are loaded.</param>
-/// <param name="readPage">Returns up to <see cref="PageSize"/> rows, in order, after the given row. The default value sorts
-/// before all rows.</param>
+/// <param name="readPage">
+/// Returns up to <see cref="PageSize"/> rows, in order, after the given row. Passing the type's default value returns the first
+/// page.
+/// </param>
 internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T, List<T>> readPage)
     where T : struct, IComparable<T>
 {
     /// <summary>
-    /// Number of rows read from disk at once. The page is small because the read blocks commands on all nodes simultaneously;
-    /// reading 4,000 events took 10 ms.
+    /// Number of rows read from disk at once. The page is small because every node does this read at the same log entry, and
+    /// applies no commands meanwhile. Reading 4,000 events took 10 ms.
     /// </summary>
     public const int PageSize = 1_024;
 
     private readonly List<T> _cached = [];
 
-    /// <summary>Index of the oldest live row in the cache list. Earlier list entries are deleted rows.</summary>
+    /// <summary>
+    /// Index of the oldest row in the cache list that still exists. The list entries before it are deleted rows.
+    /// </summary>
     private int _first;
 
     /// <summary>

@@ -6,8 +6,8 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Flushes SQLite's writes to disk in small steps. One large flush would delay the Raft log's flushes, and with them every
-/// cluster write. On a full disk, space is released from the <see cref="DiskReserve"/>.
+/// Flushes SQLite's writes to disk in small steps. One large flush would delay the Raft log's flushes, which would delay every
+/// write to the cluster. On a full disk, space is released from the <see cref="DiskReserve"/>.
 /// </summary>
 internal static unsafe class PacedWrites
 {
@@ -91,8 +91,8 @@ internal static unsafe class PacedWrites
     }
 
     /// <summary>
-    /// Replacement for pwrite. A failure to sync an earlier page is reported as a failure of this call, because the next flush
-    /// may not report it again.
+    /// Replacement for pwrite. If syncing earlier writes fails, this call fails, because the kernel may not report that error
+    /// again at the next flush.
     /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static nint Write(int file, byte* bytes, nint count, long offset)
@@ -115,8 +115,8 @@ internal static unsafe class PacedWrites
             return written;
         }
 
-        // Report a failed sync as an I/O error, never as a full disk. Callers treat a full disk as recoverable, but pages that
-        // were reported as written may be lost.
+        // Report a failed sync as an I/O error, never as a full disk. Callers treat a full disk as recoverable. A failed sync is
+        // not recoverable, because pages that were already reported as written may be lost.
         Marshal.SetLastSystemError(ErrnoIo);
         return -1;
     }

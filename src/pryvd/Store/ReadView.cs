@@ -68,7 +68,8 @@ public sealed class ReadView
         State.Vars.FindAny(name) is { } now && (now.IsSecret || (now.Deleted && WasSecret(now)));
 
     /// <summary>
-    /// Returns the retained versions of a variable, newest first. Versions older than a secret version are masked.
+    /// Returns the retained versions of a variable, newest first. If a version is secret, the values of all older versions are
+    /// masked too.
     /// </summary>
     /// <param name="revealSecrets">Disables the masking. The result must then not be shown to users.</param>
     public IReadOnlyList<ExtraVar> VarHistory(VarName name, bool revealSecrets = false)
@@ -87,8 +88,8 @@ public sealed class ReadView
             var isSecret = false;
             for (var version = newest.Version; version >= newest.OldestVersion; version--)
             {
-                // Skip versions newer than this view. The variable may since have been pruned and recreated, which reuses version
-                // numbers.
+                // Skip versions that were written after this view was created. The version number alone does not show this,
+                // because a variable that is pruned and recreated reuses its version numbers.
                 if (
                     Find(history, VarRow.HistoryKey(name, version, buffer).ToString()) is { } item
                     && item.Index <= Position.Index
@@ -103,13 +104,13 @@ public sealed class ReadView
         });
     }
 
-    /// <summary>Returns the retained transitions of a node, newest first.</summary>
+    /// <summary>Returns the retained state changes of a node, newest first.</summary>
     public IReadOnlyList<NodeTransition> NodeHistory(NodeId node) =>
         NodeHistoryOnDisk(node).Where(item => item.Index <= Position.Index).ToList();
 
     /// <summary>
-    /// Resolves the variables that apply to a component on a node. The node's group is read from the active node with that name.
-    /// If there is none, it is read from the node's commissioning record.
+    /// Resolves the variables that apply to a component on a node. The node's group is taken from the active node with that name.
+    /// If no such node has joined, the group is taken from the record created when the node was commissioned.
     /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
@@ -226,7 +227,8 @@ public sealed class ReadView
         _store.Flush();
         return _store.ReadRows(database =>
         {
-            // Keys are the node id, a colon and a number. The semicolon follows the colon in ASCII, so it bounds the range.
+            // Each key is the node id, a colon and a number. In ASCII the semicolon follows the colon, so the node id plus a
+            // semicolon is the upper bound of the node's keys.
             using var rows = database.PrepareOnce(
                 "SELECT key, value FROM node_history WHERE key > ?1 AND key < ?2 ORDER BY key DESC"
             );

@@ -16,8 +16,8 @@ internal static class Schema
     public const int Version = 2;
 
     /// <summary>
-    /// SQL expression for the object that an event refers to. For a variable event, the variable name is derived from the history
-    /// key (<see cref="EventRow"/>).
+    /// SQL expression for the object that an event refers to. For an event about a variable, the variable's name is derived from
+    /// the key of its history row (<see cref="EventRow"/>).
     /// </summary>
     public const string EventSubject =
         "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), instr(json_extract(value, '$.history'), ':') + 1), ':', '/'))";
@@ -75,7 +75,8 @@ internal static class Schema
     }
 
     /// <summary>
-    /// Creates the tables that a database from an earlier release lacks. Nodes of that release still work with the extra tables.
+    /// Creates the tables that a database from an earlier release lacks. The earlier release can still use the database after the
+    /// tables are added.
     /// </summary>
     public static void AddTables(Database database)
     {
@@ -137,8 +138,8 @@ internal static class Schema
     }
 
     /// <summary>
-    /// Creates the error for a database written by a newer release. The message names the release of the newest node, using
-    /// fields that stay readable in every release.
+    /// Creates the error for a database written by a newer release. The message names the newest release that any node runs. That
+    /// release is read from fields whose format is the same in all releases.
     /// </summary>
     private static StoreException NewerVersionError(Database database, string reason)
     {

@@ -22,8 +22,8 @@ internal static class SqliteLibrary
         NativeLibrary.SetDllImportResolver(typeof(SQLite3Provider_e_sqlite3).Assembly, (_, _, _) => Handle);
         raw.SetProvider(new SQLite3Provider_e_sqlite3());
 
-        // Each connection is used by one thread at a time, and memory statistics are not needed, so SQLite's locks around each
-        // call and allocation are disabled.
+        // Disable SQLite's locks around each call and each allocation. They are unnecessary, because each connection is used by
+        // one thread at a time and memory statistics are not needed.
         Configure(raw.sqlite3_config(raw.SQLITE_CONFIG_MULTITHREAD));
         Configure(raw.sqlite3_config(raw.SQLITE_CONFIG_MEMSTATUS, 0));
         PacedWrites.Install();

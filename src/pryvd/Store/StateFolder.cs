@@ -28,7 +28,7 @@ internal sealed partial class StateFolder(string folder)
         return path;
     }
 
-    /// <summary>Moves a verified snapshot into the folder durably, without making it current.</summary>
+    /// <summary>Moves a verified snapshot into the folder durably, without making it the active database.</summary>
     public string MoveIn(string file, LogIndex index)
     {
         var path = PathFor(index);

@@ -94,8 +94,8 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Sets the initial Raft configuration, which applies until the first configuration entry. Snapshots include it, so that a
-    /// node restored from a snapshot knows its peers. Does nothing if a configuration is already set.
+    /// Sets the initial Raft configuration, which applies until the log's first configuration entry. Snapshots include this
+    /// configuration, so that a node restored from a snapshot knows its peers. Does nothing if a configuration is already set.
     /// </summary>
     public void SetInitialConfiguration(ReadOnlyMemory<byte> configuration)
     {
@@ -162,9 +162,9 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Replaces the state with a received snapshot. The file is verified and then consumed. A crash at any point leaves either
-    /// the old or the new state. Throws <see cref="SnapshotException"/> and changes nothing if the snapshot is damaged or not
-    /// newer.
+    /// Replaces the state with a received snapshot. The file is verified and then moved into the state folder. A crash at any
+    /// point leaves either the old or the new state. Throws <see cref="SnapshotException"/> and changes nothing if the snapshot
+    /// is damaged or not newer than the current state.
     /// </summary>
     public void InstallSnapshot(string path)
     {
@@ -329,7 +329,8 @@ public sealed class StateStore : IDisposable
         });
 
     /// <summary>
-    /// Runs an action and marks the store as permanently failed if it throws, because the content of the disk is then unknown.
+    /// Runs an action. If the action throws, the store is marked as permanently failed, because the content of the disk is then
+    /// unknown.
     /// </summary>
     private T Guarded<T>(string during, Func<T> action)
     {
@@ -360,7 +361,10 @@ public sealed class StateStore : IDisposable
 /// <param name="Faults">Internal errors, each of which caused a command to be rejected.</param>
 public sealed record BatchResult(IReadOnlyList<CommandReply?> Replies, NewerCommand? Stopped, IReadOnlyList<Exception> Faults);
 
-/// <summary>The state after one applied batch. It is swapped atomically for readers.</summary>
+/// <summary>
+/// The state after one batch of entries was applied. The whole record is replaced atomically, so readers always see a consistent
+/// state.
+/// </summary>
 /// <param name="Events">The newest events, so that watchers do not have to read the disk.</param>
 internal sealed record PublishedState(ClusterState State, StoreProgress StoreProgress, EventTail Events);
 

@@ -68,7 +68,8 @@ internal sealed class StateWriter : IDisposable
         }
         catch (SqliteException failure)
         {
-            // Wrap the error with context now, because a thread waiting for these rows may report it first and stop the daemon.
+            // Add the file name and operation to the error here. A thread that waits for these rows may be the first to report
+            // the error and stop the daemon.
             throw StoreException.Failed(_writer.Path, "writing rows", failure);
         }
     }
@@ -93,7 +94,7 @@ internal sealed class StateWriter : IDisposable
 
     /// <summary>
     /// Copies the write-ahead log into the database file and flushes both, unless a reader still needs the old pages. Writes are
-    /// blocked only for the last pages. SQLite reports any flush failure.
+    /// blocked only while the last pages are copied. SQLite reports any flush failure.
     /// </summary>
     /// <returns>The log index up to which the database file is durable. On a full disk the index may be unchanged.</returns>
     public LogIndex Checkpoint()
@@ -146,7 +147,8 @@ internal sealed class StateWriter : IDisposable
     }
 
     /// <summary>
-    /// Keeps the journal bounded even if no caller requests a checkpoint. A checkpoint that a reader blocks is retried later.
+    /// Limits the size of the write-ahead log by running a checkpoint even if no caller requests one. If a reader blocks the
+    /// checkpoint, it is retried later.
     /// </summary>
     private void BoundJournal()
     {

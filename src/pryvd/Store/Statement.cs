@@ -4,8 +4,8 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// A reusable prepared SQLite statement. It replaces SqliteCommand, whose parameter lookup and reader allocation cost more than
-/// the query itself for a small row.
+/// A reusable prepared SQLite statement, used instead of SqliteCommand. For a small row, SqliteCommand spends more time on
+/// parameter lookup and reader allocation than on the query.
 /// </summary>
 internal sealed class Statement : IDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class Statement : IDisposable
         SqliteException.ThrowExceptionForRC(raw.sqlite3_prepare_v2(database, sql, out statement), database);
     }
 
-    /// <summary>Parameters are numbered from 1.</summary>
+    /// <summary>Binds text to a parameter. Parameters are numbered from 1.</summary>
     public Statement Bind(int parameter, string text)
     {
         Check(raw.sqlite3_bind_text(statement, parameter, text));
@@ -44,7 +44,7 @@ internal sealed class Statement : IDisposable
         return this;
     }
 
-    /// <summary>Advances to the next row. Returns false after the last row, when the statement is ready to run again.</summary>
+    /// <summary>Advances to the next row. Returns false after the last row; the statement is then ready to run again.</summary>
     public bool Step()
     {
         var code = raw.sqlite3_step(statement);

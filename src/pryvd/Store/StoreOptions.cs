@@ -6,11 +6,14 @@ namespace Pryvd.Store;
 public sealed record StoreOptions
 {
     /// <summary>
-    /// Number of log entries for which the reply to a request is retained. Must be the same on all nodes of a cluster.
+    /// The reply to a request is retained until this many further log entries have been applied. The value must be the same on
+    /// all nodes of a cluster.
     /// </summary>
     public long ReplyRetentionEntries { get; init; } = Limits.ReplyRetentionEntries;
 
-    /// <summary>Bytes of rows after which the write-ahead log is checkpointed, so that it stays bounded.</summary>
+    /// <summary>
+    /// The write-ahead log is checkpointed after this many bytes of rows have been written, which limits its size.
+    /// </summary>
     public long CheckpointBytes { get; init; } = 64L << 20;
 
     /// <summary>Maximum time that rows wait to be batched with others before they are written.</summary>
@@ -22,8 +25,8 @@ public sealed record StoreOptions
     public TimeSpan IdleWriteDelay => MaxWriteDelay / 10;
 
     /// <summary>
-    /// Maximum memory for pending rows; the rows being written may use the same amount again. At the limit, the apply thread
-    /// blocks.
+    /// Maximum memory for rows that wait to be written. The batch that is currently being written may use the same amount in
+    /// addition. At the limit, the thread that applies log entries blocks.
     /// </summary>
     public long MaxPendingBytes { get; init; } = 16L << 20;
 

@@ -12,7 +12,9 @@ namespace Pryvd.Store;
 /// </summary>
 internal sealed class StoredRecords : IRecords
 {
-    /// <summary>Maximum number of cached events. The cache fits the default number of retained events and uses 4 MB.</summary>
+    /// <summary>
+    /// Maximum number of cached events. This is enough for the default number of retained events, and uses 4 MB.
+    /// </summary>
     private const int MaxCachedEvents = 1 << 17;
 
     private const int MaxCachedRequests = 4_096;
@@ -25,7 +27,7 @@ internal sealed class StoredRecords : IRecords
     private readonly OldestPendingRequest _oldestPending = new();
 
     /// <summary>Creates the reader.</summary>
-    /// <param name="database">A dedicated connection for the apply thread.</param>
+    /// <param name="database">A dedicated connection for the thread that applies log entries.</param>
     public StoredRecords(Database database, WriteBehind pending, long eventCount)
     {
         _pending = pending;
@@ -93,7 +95,9 @@ internal sealed class StoredRecords : IRecords
         }
     }
 
-    /// <summary>Events and replies are deleted oldest first, by <see cref="StatePruner"/>.</summary>
+    /// <summary>
+    /// Updates the caches for one changed row. <see cref="StatePruner"/> always deletes the oldest events and replies first.
+    /// </summary>
     private void Changed(in RowChange change)
     {
         if (change.StoredEvent is { } item)

@@ -65,8 +65,8 @@ public sealed class StoredUsers(StateStore store)
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
-            // Sort by the log position of the removal. Key order is not enough: the row without a user name represents the
-            // earliest removals but sorts last.
+            // Sort by the log position of the removal. The rows' key order is not enough: one row without a user name summarizes
+            // the earliest removals, but its key sorts last.
             return ReadRemoved(rows)
                 .Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0)
                 .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)
@@ -124,7 +124,7 @@ public sealed class StoredUsers(StateStore store)
         return found;
     }
 
-    /// <summary>Reads a user for the apply thread, which has its own connection.</summary>
+    /// <summary>Reads a user on the thread that applies log entries, which has its own database connection.</summary>
     internal static User? Read(Statement find, string row) => Value(find, row) is { } found ? UserRow.Read(row, found) : null;
 
     private static string? Value(Statement find, string row)

@@ -7,8 +7,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Buffers the rows of applied entries. A background thread writes them to disk, many entries per transaction. The log still has
-/// these entries, so a crash only means applying them again.
+/// Buffers the rows of applied log entries. A background thread writes the rows to disk, many entries per transaction. A crash
+/// loses nothing, because the entries are still in the Raft log and are applied again.
 /// </summary>
 internal sealed class WriteBehind : IDisposable
 {
@@ -118,8 +118,8 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. A recent request id needs no disk
-    /// lookup, because its reply would be recent too, and all recent replies are in memory.
+    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. All recent replies are in memory, so
+    /// a recently created request id never needs a disk lookup.
     /// </summary>
     /// <param name="found">The reply row, or null if there is no reply.</param>
     public bool TryFindReply(Model.RequestId id, string key, out string? found)
@@ -262,8 +262,8 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Waits before retrying a write on a full disk. Meanwhile flushes fail, and entries are still applied until the buffer is
-    /// full; the Raft log retains them. Returns false if the node is stopping.
+    /// Waits before retrying a write on a full disk. Returns false if the node is stopping. During the wait, flushes fail, but
+    /// entries are still applied until the buffer is full. The Raft log retains those entries.
     /// </summary>
     private bool WaitForFreeSpace()
     {

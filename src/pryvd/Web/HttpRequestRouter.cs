@@ -13,7 +13,8 @@ internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, Remote
     private const string DescriptionPath = "/openapi.json";
 
     /// <summary>
-    /// The page may load resources only from this server and run only its own scripts, even if text is injected into it.
+    /// Allows the dashboard page to load resources only from this server and to run only its own scripts, even if an attacker
+    /// injects text into the page.
     /// </summary>
     private const string ContentSecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";

@@ -12,7 +12,9 @@ internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Ha
     public const int MaxFileBytes = 1 << 20;
 
     /// <summary>Reads the token file.</summary>
-    /// <exception cref="StartupException">A line is invalid. The message gives its number but never its content.</exception>
+    /// <exception cref="StartupException">
+    /// A line is invalid. The message gives the line number but never the line's content.
+    /// </exception>
     public static IReadOnlyList<HttpToken> ReadAll(string path)
     {
         var text = BoundedFile.ReadText(path, MaxFileBytes)

@@ -15,8 +15,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Exposes the gRPC services of the local socket as JSON. GET can call read-only methods on any endpoint. POST can call all
-/// methods, but only for an identified caller: on the local socket, or with an 'operate' token.
+/// Exposes the gRPC services of the local socket as a JSON API. GET requests can call the read-only methods. POST requests can
+/// call all methods, but must arrive on the local socket or carry a token with the 'operate' permission.
 /// </summary>
 internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, AuditLog audit)
 {

@@ -8,7 +8,9 @@ namespace Pryvd.Web;
 /// <param name="cancel">Cancelled when the caller disconnects, and for streams also when the daemon stops.</param>
 internal sealed class JsonCall(string method, HttpContext http, CancellationToken cancel) : ServerCallContext
 {
-    /// <summary>The key under which Grpc.AspNetCore looks for the HttpContext in a call context that it did not create.</summary>
+    /// <summary>
+    /// The key under which Grpc.AspNetCore looks up the HttpContext when it is given a custom call context, such as this class.
+    /// </summary>
     private const string RequestKey = "__HttpContext";
 
     protected override string MethodCore => method;

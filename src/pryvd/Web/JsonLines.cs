@@ -68,8 +68,8 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     }
 
     /// <summary>
-    /// Sends empty keep-alive lines periodically. A line is skipped while a write is pending, and also before the response has
-    /// started, so that an error can still set the HTTP status.
+    /// Sends empty keep-alive lines periodically. No line is sent while another write is pending. No line is sent before the
+    /// response has started either, so that an error can still set the HTTP status.
     /// </summary>
     private async Task KeepAliveAsync()
     {

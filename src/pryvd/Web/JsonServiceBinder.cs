@@ -12,8 +12,10 @@ namespace Pryvd.Web;
 /// Binds the methods of a service as a gRPC server does, with the same interceptors: the audit log and error mapping.
 /// </summary>
 /// <param name="methods">Receives the bound methods.</param>
-/// <param name="audit">The outer interceptor, so that it also sees rejected calls.</param>
-/// <param name="errors">The inner interceptor.</param>
+/// <param name="audit">
+/// The interceptor that writes the audit log. It is the outer interceptor, so that it also sees rejected calls.
+/// </param>
+/// <param name="errors">The inner interceptor, which maps exceptions to gRPC errors.</param>
 /// <param name="stopping">Ends streams when the daemon stops.</param>
 internal sealed class JsonServiceBinder(
     ServiceDescriptor service,

@@ -43,7 +43,7 @@ internal sealed class RemoteAccess
             ? new RemoteAccess(ReadCertificate(certificate), ReadTokens(tokens), log)
             : null;
 
-    /// <summary>Returns the errors in these files that would prevent the daemon from starting.</summary>
+    /// <summary>Returns the errors in the certificate and token files that would prevent the daemon from starting.</summary>
     public static IReadOnlyList<ConfigError> Validate(DaemonOptions options) =>
         options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens }
             ?

@@ -7,7 +7,8 @@ namespace Pryvd.Web;
 
 /// <summary>
 /// Protects against cross-site requests and DNS rebinding from a browser on this machine. Only requests from the dashboard and
-/// from non-browser clients are accepted. Over TLS, the certificate validates the host name.
+/// from non-browser clients are accepted. With TLS, the host name needs no check here, because the client verifies it against the
+/// certificate.
 /// </summary>
 internal static class RequestOrigin
 {

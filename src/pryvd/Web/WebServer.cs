@@ -12,8 +12,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Serves the dashboard and the JSON API over HTTP/1.1, on the local socket and on an optional TCP port. Without a port, the
-/// server starts on the first request, to save resources.
+/// Serves the dashboard and the JSON API over HTTP/1.1, on the local socket and on an optional TCP port. If no port is
+/// configured, the server starts only at the first request, to save resources.
 /// </summary>
 internal sealed class WebServer : IAsyncDisposable
 {
@@ -21,11 +21,11 @@ internal sealed class WebServer : IAsyncDisposable
 
     /// <summary>
     /// Maximum number of connections per listener. At the limit, the connection that has been idle longest is closed. The value
-    /// is below the node's watch limit, so that TCP clients cannot exhaust the watches.
+    /// is below the node's limit on open watch streams, so that TCP clients cannot use up all of those streams.
     /// </summary>
     private const int MaxConnections = 128;
 
-    /// <summary>A client that reads nothing for the grace period is disconnected.</summary>
+    /// <summary>Disconnects a client that reads nothing for 60 seconds.</summary>
     private static readonly MinDataRate MinReadRate = new(bytesPerSecond: 1, gracePeriod: TimeSpan.FromSeconds(60));
 
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);

@@ -1,6 +1,8 @@
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>An artifact could not be fetched, stored or unpacked. The message gives the cause and the remedy.</summary>
+/// <summary>
+/// An artifact could not be fetched, stored or unpacked. The exception message states the cause and how to fix it.
+/// </summary>
 /// <param name="isPermanent">True if a retry with the same content cannot succeed.</param>
 public sealed class ArtifactException(string message, bool isPermanent = false, Exception? inner = null)
     : Exception(message, inner)

@@ -10,8 +10,8 @@ namespace Pryvd.Agent.Artifacts;
 public sealed record ArtifactPeer(string Name, Func<Peer.PeerClient> Client);
 
 /// <summary>
-/// Fetches artifacts from peers. Peers are tried one after another, and an interrupted transfer resumes at its offset. A node
-/// fetches at most two artifacts at a time, and the same content only once.
+/// Fetches artifacts from peers. Peers are tried one after another, and an interrupted transfer resumes where it stopped. A node
+/// fetches at most two artifacts at a time, and does not fetch the same content twice.
 /// </summary>
 /// <param name="peers">Returns the peers to try for a hash, most likely first. Called again for each attempt.</param>
 public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyList<ArtifactPeer>> peers) : IDisposable

@@ -16,7 +16,8 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw InvalidHash();
         if (path is not null)
         {
-            // The client will skip the upload, so protect the artifact from eviction until the component references it.
+            // This node already has the artifact, so the client will skip the upload. Update the artifact's access time, so that
+            // it is not evicted before the component references it.
             store.Touch(request.Sha256);
         }
 

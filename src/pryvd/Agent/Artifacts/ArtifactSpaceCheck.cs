@@ -5,7 +5,9 @@ namespace Pryvd.Agent.Artifacts;
 /// <summary>
 /// Rejects an artifact that would fill the disk. This protects the instances and the node's log and state, which share the disk.
 /// </summary>
-/// <param name="folder">The target folder. Its disk is looked up for each check.</param>
+/// <param name="folder">
+/// The folder to which the artifact is written. Each check looks up again which disk holds this folder.
+/// </param>
 internal sealed class ArtifactSpaceCheck(string folder)
 {
     private const int CheckIntervalBytes = 4 << 20;

@@ -11,7 +11,7 @@ namespace Pryvd.Agent.Artifacts;
 /// This node's content-addressed artifact store, in one flat folder. A file named by a hash is complete: it was verified, flushed
 /// and then renamed. Incomplete files have the suffix <c>.part</c>, so that transfers can resume.
 /// </summary>
-/// <param name="folder">Created if it is missing.</param>
+/// <param name="folder">The folder that holds the artifacts. It is created if it is missing.</param>
 /// <param name="limitBytes">Limit for the total size. Unneeded artifacts are evicted, least recently used first.</param>
 /// <param name="isNeeded">Whether a component or an assignment references the hash.</param>
 /// <param name="isInPreviousVersion">Whether a previous version of a component references the hash. Such artifacts are evicted last, because
@@ -41,7 +41,7 @@ public sealed class ArtifactStore(
     private readonly HashSet<string> _busy = new(StringComparer.Ordinal);
     private long _reserved;
 
-    /// <summary>Creates the store of a node. It retains the artifacts that the node's cluster references.</summary>
+    /// <summary>Creates a node's artifact store. The store keeps the artifacts that the node's cluster references.</summary>
     public static ArtifactStore Create(NodeHost host) =>
         new(
             new AgentPaths(host.Folder.Path).Artifacts,
@@ -53,7 +53,10 @@ public sealed class ArtifactStore(
     public static bool IsHash(string text) =>
         text.Length == HashDigits && Names.IsHex(text, HashDigits, HashDigits) && text.All(c => !char.IsUpper(c));
 
-    /// <summary>Whether unused data should be deleted before <paramref name="size"/> bytes are written below the path.</summary>
+    /// <summary>
+    /// Whether the disk that holds the path is so full that unused data should be deleted before <paramref name="size"/> more
+    /// bytes are written.
+    /// </summary>
     public static bool IsGettingFull(string path, long size)
     {
         var disk = new DriveInfo(path);
@@ -79,7 +82,10 @@ public sealed class ArtifactStore(
             ]
             : [];
 
-    /// <summary>Deletes an artifact that was uploaded only as an input for another artifact.</summary>
+    /// <summary>
+    /// Deletes an artifact unless the cluster references it. Used for an artifact that was uploaded only to build another
+    /// artifact.
+    /// </summary>
     public void DeleteUnlessNeeded(string sha256)
     {
         lock (_gate)
@@ -176,7 +182,7 @@ public sealed class ArtifactStore(
     /// <exception cref="ArtifactException">The write failed, and nothing more can be deleted.</exception>
     public async Task WithSpaceAsync(Func<Task> write)
     {
-        // The second retry also deletes the artifacts of previous versions.
+        // The second retry also deletes the artifacts of previous component versions, which are otherwise kept for rollbacks.
         foreach (var includePrevious in new[] { false, true })
         {
             try

@@ -11,8 +11,10 @@ namespace Pryvd.Agent.Artifacts;
 /// </summary>
 internal sealed class RollbackArtifacts(NodeHost host, ArtifactStore store)
 {
-    /// <summary>Ensures that this node has the version's artifacts, so that other nodes can fetch them from here.</summary>
-    /// <exception cref="Grpc.Core.RpcException">No node delivered an artifact.</exception>
+    /// <summary>
+    /// Ensures that this node stores the artifacts of the component version, so that other nodes can fetch them from this node.
+    /// </summary>
+    /// <exception cref="Grpc.Core.RpcException">No node could supply one of the artifacts.</exception>
     public async Task RequireAsync(ComponentSpec spec, long version, CancellationToken cancel)
     {
         var session = host.RequireSession();

@@ -166,9 +166,9 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     }
 
     /// <summary>
-    /// Rejects a symbolic link that could point outside the target folder. ".." is allowed only at the start of the link target,
-    /// and the link's parent folder is never a link. Because every link obeys these rules, chains of links also stay inside the
-    /// folder.
+    /// Rejects a symbolic link that could point outside the folder into which the archive is unpacked. Two rules apply: ".." may
+    /// appear only at the start of the link's target, and the link's parent folder must not be a link. Because every link obeys
+    /// both rules, a chain of links cannot leave the folder either.
     /// </summary>
     private static void RequireInside(string name, string path, string target)
     {

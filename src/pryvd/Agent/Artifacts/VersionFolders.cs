@@ -5,9 +5,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Manages the folders of unpacked versions. A marker file is written last, and a version that lacks the marker is unpacked
-/// again. Unneeded versions are retained for a while in case of a rollback, and then deleted in the background, because deletion
-/// can take minutes.
+/// Manages the folders into which component versions are unpacked. A marker file is written when unpacking is complete, and a
+/// folder without this file is unpacked again. An unneeded version is kept for a while in case of a rollback. It is then deleted
+/// in the background, because deletion can take minutes.
 /// </summary>
 internal sealed class VersionFolders(AgentPaths paths)
 {
@@ -26,7 +26,9 @@ internal sealed class VersionFolders(AgentPaths paths)
     /// <summary>How long to keep an unused version that may be needed again.</summary>
     public TimeSpan ShortRetention { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Sets the versions to keep. Nothing is deleted before the first call.</summary>
+    /// <summary>
+    /// Sets which component versions must stay on disk. No version is deleted before the first call of this method.
+    /// </summary>
     public void SetNeeded(AgentEffect.KeepVersions needed)
     {
         lock (_gate)
@@ -57,7 +59,8 @@ internal sealed class VersionFolders(AgentPaths paths)
                 return false;
             }
 
-            // Link instead of rename, because prepare steps may have written the folder's path into its files.
+            // Reuses the existing folder through a symbolic link. Renaming the folder is unsafe, because the component's prepare
+            // steps may have written the folder's path into its files.
             Directory.CreateSymbolicLink(folder, new DirectoryInfo(sameContent).LinkTarget ?? Path.GetFileName(sameContent));
             MarkReady(key);
             return true;
@@ -134,8 +137,8 @@ internal sealed class VersionFolders(AgentPaths paths)
     }
 
     /// <summary>
-    /// Whether a version folder is still needed. A folder is needed if a running process has the same version number, regardless
-    /// of content. A folder is also needed while another version has a symbolic link to it.
+    /// Whether the folder of a component version is still needed. The folder is needed if a running process has the same version
+    /// number, even with different content. The folder is also needed while another version's folder is a symbolic link to it.
     /// </summary>
     private bool IsInUse(string folder)
     {

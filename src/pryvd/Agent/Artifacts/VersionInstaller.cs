@@ -9,7 +9,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Installs a version on this node: fetches, unpacks and prepares it, each step once.</summary>
+/// <summary>
+/// Installs a component version on this node: fetches its artifact, unpacks the artifact and runs the prepare steps. Each of
+/// these steps is done only once.
+/// </summary>
 /// <param name="driver">Runs prepare steps. If null, the daemon runs them itself.</param>
 /// <param name="images">Loads container images.</param>
 internal sealed class VersionInstaller(
@@ -33,7 +36,7 @@ internal sealed class VersionInstaller(
     public Func<string, string, VersionRetention>? StayOf { get; init; }
 
     /// <summary>Installs the version unless it is already installed.</summary>
-    /// <param name="configuration">Used by prepare steps.</param>
+    /// <param name="configuration">The variables that the component's prepare steps may reference.</param>
     /// <param name="onStage">Called when fetching starts and when preparing starts.</param>
     /// <exception cref="ArtifactException">The version could not be installed.</exception>
     public async Task InstallAsync(
@@ -168,7 +171,7 @@ internal sealed class VersionInstaller(
             HomeFolders.AllowTraversal(self.Paths.Data, Path.GetDirectoryName(folder)!);
             if (spec.Prepare.Count > 0)
             {
-                // Prepare steps run as this user and write into the folder.
+                // The component's prepare steps run as the component's Unix user and must be able to write into the folder.
                 UserAccount.Find(user).Chown(staging, recursive: true);
             }
         }
@@ -178,8 +181,8 @@ internal sealed class VersionInstaller(
     }
 
     /// <summary>
-    /// Checks that the executable exists, so that a typo is found before the previous version stops. Paths with per-instance
-    /// variables and files in the instance's data are only checked at start.
+    /// Checks that the component's executable exists, so that a typo is found before the previous version is stopped. The check
+    /// is left until the instance starts if the path contains a per-instance variable or points into the instance's data folder.
     /// </summary>
     private void RequireExecutable(VersionKey key, ComponentSpec spec, Configuration configuration, string folder)
     {

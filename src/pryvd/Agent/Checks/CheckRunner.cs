@@ -12,7 +12,9 @@ namespace Pryvd.Agent.Checks;
 /// </summary>
 /// <param name="onHealthChanged">Called on each change. Must not throw.</param>
 /// <param name="bootMs">Reads CLOCK_BOOTTIME.</param>
-/// <param name="onFailing">Called with each new reason why the checks have not passed yet.</param>
+/// <param name="onFailing">
+/// Called with the failure reason whenever it changes, as long as the health checks have not passed yet.
+/// </param>
 internal sealed class CheckRunner(
     Func<AgentEvent.HealthChanged, ValueTask> onHealthChanged,
     Func<long> bootMs,
@@ -24,8 +26,8 @@ internal sealed class CheckRunner(
     private const int StartupIntervalMs = 200;
 
     /// <summary>
-    /// The startup interval for a command check in a container. It is longer because the engine needs 0.1 s of CPU time to start
-    /// a command.
+    /// Maximum interval between health checks during startup, for a check that runs a command in a container. This interval is
+    /// longer than for other checks, because the container engine needs 0.1 s of CPU time to start each command.
     /// </summary>
     private const int ContainerStartupIntervalMs = 1_000;
 
@@ -112,7 +114,7 @@ internal sealed class CheckRunner(
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
-                // The process has exited or is being stopped, so the result is not needed.
+                // The instance's process has exited or is being stopped, so the health check result is no longer needed.
             }
         }
 
@@ -221,8 +223,8 @@ internal sealed class CheckRunner(
         }
 
         /// <summary>
-        /// Limits the rate of reports to the cluster, because a command's output may differ each time, for example by a
-        /// timestamp.
+        /// Whether another health check failure may be reported to the cluster now. Reports are rate-limited, because a check
+        /// command's output may differ each time, for example if it contains a timestamp.
         /// </summary>
         private bool CanReport() => _reportCount < MaxUnthrottledReports || runner.BootMs() - _lastReportMs >= ReportIntervalMs;
 

@@ -3,7 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Checks;
 
 /// <summary>
-/// The status of one check over time. It changes only after the configured number of consecutive failures or successes.
+/// The status of one health check over time. The status changes only after the configured number of consecutive failures or
+/// successes.
 /// </summary>
 /// <param name="IsHealthy">Null until there is a first result.</param>
 /// <param name="Streak">Number of consecutive equal results: positive for successes, negative for failures.</param>
@@ -11,9 +12,9 @@ public sealed record CheckTally(bool? IsHealthy, int Streak)
 {
     public static readonly CheckTally New = new(null, 0);
 
-    /// <summary>Returns the tally after one more result.</summary>
+    /// <summary>Returns the check's status after one more success or failure has been counted.</summary>
     /// <param name="starting">Whether the instance is within its startup time, during which failures do not count.</param>
-    /// <param name="check">Supplies the thresholds.</param>
+    /// <param name="check">The health check's settings, which specify how many consecutive results change the status.</param>
     public CheckTally With(bool passed, bool starting, CheckSpec check)
     {
         if (!passed && starting && IsHealthy is null)

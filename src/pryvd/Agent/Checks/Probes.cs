@@ -56,7 +56,8 @@ internal sealed record ProbeTarget(
     public IDriver? Driver { get; init; }
 
     /// <summary>
-    /// Whether command output may be reported. True only if all secrets that a command could print are known and can be redacted.
+    /// Whether the output of a check command may be included in reports. True only if all secrets that the command could print
+    /// are known and can be redacted.
     /// </summary>
     public bool CanQuoteOutput { get; init; }
 

@@ -33,7 +33,8 @@ public sealed partial class AgentCore
         {
             if (assignment.IsStandIn && HasOtherStartSettings(runtime.LastConfiguration, configured.Configuration))
             {
-                // The stand-in may have failed because of a variable that has just been corrected.
+                // The temporary replacement process (stand-in) may have failed because of a variable that has just been
+                // corrected. Clear its failures, so that it is started again.
                 runtime = runtime with { StandInFailure = null, StartFailure = null, Crashes = CrashHistory.Empty };
             }
 
@@ -67,8 +68,8 @@ public sealed partial class AgentCore
         };
 
     /// <summary>
-    /// Notifies a process of configuration files that changed since its start or the last notification. After a daemon crash the
-    /// notification may be repeated. A process that is still starting is skipped, because it may not handle signals yet.
+    /// Notifies a process of configuration files that have changed since it started or was last notified. After a daemon crash, a
+    /// process may be notified twice. A process that is still starting is not notified, because it may not handle signals yet.
     /// </summary>
     private void NotifyReload(InstanceRuntime runtime)
     {

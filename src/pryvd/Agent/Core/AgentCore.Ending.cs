@@ -11,7 +11,7 @@ public sealed partial class AgentCore
     /// <summary>When to start stopping instances. Null unless the machine is shutting down.</summary>
     private long? _stopsAtMs;
 
-    /// <summary>The time since which no instance has been running on this node.</summary>
+    /// <summary>The time at which the last instance on this node stopped running.</summary>
     private long? _idleSinceMs;
 
     /// <summary>
@@ -26,7 +26,9 @@ public sealed partial class AgentCore
         + ReassignWaitMs
         + _instances.Values.Where(runtime => !runtime.IsIdle).Select(runtime => StopOf(runtime).GraceMs).DefaultIfEmpty(0).Max();
 
-    /// <summary>Passes a changed stop policy to the driver without restarting the instance.</summary>
+    /// <summary>
+    /// Sends an instance's stop policy to the process driver if the policy has changed. The instance is not restarted.
+    /// </summary>
     private void SyncStopPolicy(InstanceRuntime runtime)
     {
         foreach (

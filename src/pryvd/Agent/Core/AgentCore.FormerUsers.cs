@@ -24,8 +24,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Flags the parts that define the 'delete' hook. A flagged part blocks traffic to the whole instance until the data of
-    /// removed users is deleted.
+    /// Handles data of removed users that was found in an instance. Flags each part of the instance that defines the 'delete'
+    /// hook. While any part is flagged, the whole instance receives no traffic. The flag stays until the data is deleted.
     /// </summary>
     private void OnRemovedUsersFound(InstanceId instance)
     {

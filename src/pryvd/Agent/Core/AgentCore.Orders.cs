@@ -5,7 +5,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Decides which assignments to accept, and handles the leader's replies to reports.</summary>
+/// <summary>
+/// Decides which instance assignments this node accepts, and handles the leader's replies to this node's status reports.
+/// </summary>
 public sealed partial class AgentCore
 {
     private void AcceptAssignments()
@@ -38,8 +40,10 @@ public sealed partial class AgentCore
 
     /// <summary>Applies the assignment of one instance.</summary>
     /// <param name="assignment">Null if the instance is not assigned to this node.</param>
-    /// <param name="isNew">True if the agent has no persisted state, which means that existing assignments were issued to an
-    /// earlier installation of this node.</param>
+    /// <param name="isNew">
+    /// True if the agent has no saved state. In that case, any existing assignments were issued to an earlier installation of
+    /// this node.
+    /// </param>
     private void AcceptAssignment(InstanceRuntime runtime, Assignment? assignment, bool isNew)
     {
         if (assignment is null)
@@ -112,8 +116,8 @@ public sealed partial class AgentCore
         && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
-    /// Returns a lease that was granted before this node was reinstalled and may still be valid. Null if no lease was granted, or
-    /// if the driver knows the process that holds the lease.
+    /// Returns the lease that the instance may still hold from before this node was reinstalled. Returns null if no lease was
+    /// granted, or if the process driver knows the process that holds the lease.
     /// </summary>
     private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
         assignment.IsLeased
@@ -122,7 +126,10 @@ public sealed partial class AgentCore
             ? new InheritedLease(_nowMs + _assignments.MaxLeaseMs, _assignments.MaxLeaseMs)
             : null;
 
-    /// <summary>Restores the backoff and the recorded crash loop, in case the daemon restarted during a crash loop.</summary>
+    /// <summary>
+    /// Restores the instance's restart backoff and crash loop status, because the daemon may have restarted while the instance
+    /// was in a crash loop.
+    /// </summary>
     private static InstanceRuntime InitializeRuntime(InstanceRuntime runtime, Assignment assignment, InstanceStatus? recorded)
     {
         var crashes =
@@ -194,7 +201,8 @@ public sealed partial class AgentCore
 
         if (runtime.Current is { } old && AwaitsHandover(assignment, old))
         {
-            // Does not apply the new version's health checks to the old process, because a faulty check would stop that process.
+            // The previous version's process is still running. Do not apply the new version's health checks to it, because a
+            // faulty new check would get the working process stopped.
             var isUnchecked = runtime.Health?.Run != old.Run && runtime.Status is { State: InstanceState.Healthy };
             return isUnchecked ? runtime with { Health = new HealthResult(old.Run, true, "") } : runtime;
         }
@@ -218,8 +226,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Delays a start until the node has verified that its disk is not an outdated image. An instance that has already run since
-    /// boot is exempt, because the disk cannot have been replaced in the meantime.
+    /// Delays an instance's start until the node has verified that its disk was not restored from an outdated image. An instance
+    /// that has already run since the machine booted does not wait, because the disk cannot be replaced without a reboot.
     /// </summary>
     private LocalStep? AwaitedDisk(InstanceRuntime runtime)
     {
@@ -260,7 +268,7 @@ public sealed partial class AgentCore
             .ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));
         foreach (var runtime in _instances.Values.Where(runtime => runtime.Assignment is not null).ToList())
         {
-            // All parts run under the lease of their instance.
+            // A lease is granted to a whole instance, so it applies to every part of that instance.
             foreach (
                 var grant in grants[runtime.Instance.Parent].Where(grant => grant.Generation == runtime.Assignment!.Generation)
             )

@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Sequences the starts and stops of an instance's parts. A part waits for its dependencies to be ready and for the previous
-/// version's processes to exit.
+/// Decides in which order the parts of an instance start and stop. A part starts only when the parts that it depends on are ready
+/// and the previous version's processes have exited.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -42,8 +42,9 @@ public sealed partial class AgentCore
         runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Select(part => RuntimeOf(part.Instance)) : [];
 
     /// <summary>
-    /// Returns the installation state of a part's version. Parts switch versions together, so a part counts as ready only when
-    /// all other changed parts are ready. The old processes keep running until then.
+    /// Returns the installation state of the version that a part should run. All parts of an instance switch to a new version
+    /// together. A part therefore counts as ready only when all other changed parts are ready too. Until then, the old processes
+    /// keep running.
     /// </summary>
     private VersionInstallState VersionOf(InstanceRuntime runtime)
     {
@@ -57,7 +58,8 @@ public sealed partial class AgentCore
                 is { } failed
         )
         {
-            // Only the part whose installation failed retries the installation.
+            // The installation failed for another part of the instance. That part retries the installation, so this part
+            // schedules no retry of its own.
             return failed with { RetryAtMs = failed.RetryAtMs is null ? null : long.MaxValue };
         }
 
@@ -74,7 +76,9 @@ public sealed partial class AgentCore
         return PendingRelease(runtime) ?? PendingOverlap(runtime) ?? own;
     }
 
-    /// <summary>Whether a part has already run with its current assignment, so that a start is only a restart.</summary>
+    /// <summary>
+    /// Whether a part is not running now, but has already run with its current assignment. Its next start is then only a restart.
+    /// </summary>
     private static bool IsResuming(InstanceRuntime part) => part is { Current: null, LastEnd: { } last } && part.IsUpToDate(last);
 
     private static bool MatchesAssignment(InstanceRuntime part) =>
@@ -83,7 +87,10 @@ public sealed partial class AgentCore
     private VersionInstallState VersionAt(InstanceRuntime runtime) =>
         runtime.Version is { } key ? _versions.GetValueOrDefault(key, VersionInstallState.Unknown) : VersionInstallState.Unknown;
 
-    /// <summary>Returns a waiting step if the part cannot start yet, and otherwise null.</summary>
+    /// <summary>
+    /// If the part must wait for other parts of its instance before it starts, returns a step that reports the wait. Otherwise
+    /// returns null.
+    /// </summary>
     private LocalStep? WaitForParts(InstanceRuntime runtime)
     {
         if (runtime.Assignment!.IsRelease)
@@ -134,9 +141,9 @@ public sealed partial class AgentCore
             : null;
 
     /// <summary>
-    /// Whether this part has lost its network because the container that provides the network has exited or restarted. The part
-    /// is then unreachable, and podman cannot remove that container until the part stops. A restart is detected by a higher
-    /// process number, which works even after a daemon restart.
+    /// Whether this part uses another part's container network, and that other container has exited or restarted. This part is
+    /// then unreachable, and podman cannot remove the other container until this part stops. Process numbers only increase, so a
+    /// higher number reveals a restart even after the daemon has restarted.
     /// </summary>
     private bool HasLostNetwork(InstanceRuntime runtime) =>
         _stopsAtMs is null
@@ -178,7 +185,8 @@ public sealed partial class AgentCore
             );
 
     /// <summary>
-    /// Whether another part of the instance has stopped, in which case clients have already been routed elsewhere.
+    /// Whether another part of the same instance has already stopped. If so, client requests are no longer routed to this
+    /// instance.
     /// </summary>
     private bool HasSiblingStopped(InstanceRuntime runtime) =>
         Parts(runtime).Any(other => other.Instance != runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));

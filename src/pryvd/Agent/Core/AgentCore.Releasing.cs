@@ -8,8 +8,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A folder status that is always ready. Used for the 'release' hook and for stand-ins (temporary processes during an
-    /// update), which create no folder of their own and use their instance's folder.
+    /// A folder status that is always "ready". The 'release' hook and stand-ins (temporary processes during an update) get this
+    /// status, because they use their instance's folder and need no folder of their own.
     /// </summary>
     private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
     {
@@ -45,8 +45,9 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the version state while the 'release' hook is pending, and otherwise null. During an update, all parts of the
-    /// previous version keep running until the hook finishes. Outside an update, only the part that defines the hook waits.
+    /// Returns the installation state to report while a part waits for the 'release' hook, and otherwise null. During an update,
+    /// all parts of the previous version keep running until the hook finishes. At other times, only the part that defines the
+    /// hook waits for it.
     /// </summary>
     private VersionInstallState? PendingRelease(InstanceRuntime runtime)
     {
@@ -77,13 +78,16 @@ public sealed partial class AgentCore
             );
         }
 
-        // The update timeout is paused only once the hook has started. Before that, the hook may be blocked by a part that cannot
-        // become healthy without the update.
+        // The Releasing stage pauses the update's timeout, so report this stage only after the 'release' hook has started. Before
+        // that, the hook may be waiting for a part that cannot become healthy without the update, and the timeout must be able to
+        // expire.
         var hasStarted = !release.IsIdle || IsResuming(release);
         return VersionInstallState.Unknown with { Stage = hasStarted ? VersionStage.Releasing : VersionStage.Preparing };
     }
 
-    /// <summary>Returns the version state while a release step has not succeeded, and otherwise null.</summary>
+    /// <summary>
+    /// Returns the installation state to report until all release steps have succeeded. Afterwards returns null.
+    /// </summary>
     private VersionInstallState? PendingSteps(InstanceRuntime runtime)
     {
         var pending = UnfinishedSteps(runtime).ToList();
@@ -112,7 +116,10 @@ public sealed partial class AgentCore
 
     private static bool IsStep(InstanceRuntime part) => part.Assignment is { } assignment && ReleaseSteps.IsStep(assignment);
 
-    /// <summary>Whether a process is the 'release' hook or a release step of a version that has been replaced since.</summary>
+    /// <summary>
+    /// Whether a process runs the 'release' hook or a release step for a component version that a newer version has since
+    /// replaced.
+    /// </summary>
     private static bool IsSupersededRelease(InstanceRuntime runtime, DriverInstance run) =>
         runtime.Assignment is { Wanted: true } assignment
         && run.SpecVersion != assignment.RunVersion
@@ -120,8 +127,9 @@ public sealed partial class AgentCore
         && (assignment.IsRelease || IsStep(runtime));
 
     /// <summary>
-    /// Lets the release process of a replaced version finish, because it may be in the middle of a migration. Returns null if the
-    /// process must stop because it timed out or an operator restarted the instance.
+    /// Lets a 'release' hook or release step finish even though a newer version has been deployed, because the process may be in
+    /// the middle of a data migration. Returns null if the process must stop because it timed out or an operator restarted the
+    /// instance.
     /// </summary>
     private LocalStep? LetReleaseFinish(InstanceRuntime runtime)
     {
@@ -149,8 +157,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Delays the 'release' hook until the parts that it depends on, such as a database, are healthy. Parts of the previous
-    /// version satisfy the dependency.
+    /// Delays the 'release' hook until the parts that it depends on, such as a database, are healthy. These parts may still be
+    /// running the previous version.
     /// </summary>
     private LocalStep? WaitForReleaseDependencies(InstanceRuntime runtime)
     {

@@ -7,8 +7,9 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// The practically unlimited lease of a follower replica. The guard can shorten a lease but cannot add a lease to a running
-    /// process, so this lease lets a follower become primary without a restart.
+    /// The lease duration of a follower replica, which is practically unlimited. A follower gets a lease only so that it can
+    /// become primary without a restart. The guard process can shorten the lease of a running process, but cannot add a lease to
+    /// a process that has none.
     /// </summary>
     private const long UnlimitedLeaseMs = 10L * 365 * 24 * 3_600 * 1_000;
 
@@ -23,7 +24,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the configuration hashes for a new process. If there is no primary, a follower retains its previous role and data.
+    /// Returns the configuration hashes to record for a newly started process. If no replica is the primary at the moment, a
+    /// follower keeps its previous role and data.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> StartHashesOf(InstanceRuntime runtime)
     {
@@ -81,7 +83,7 @@ public sealed partial class AgentCore
         }
         else if (runtime.Current?.Run == run)
         {
-            // The checks are restarted, because their environment includes the role.
+            // Restarts the health checks after a role change, because the replica's role is passed to them in their environment.
             _instances[taken.Instance] = runtime = taken.Error is null
                 ? StopChecks(runtime)
                 : runtime with

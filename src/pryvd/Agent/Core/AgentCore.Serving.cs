@@ -11,8 +11,8 @@ public sealed partial class AgentCore
     private const int ReadSocketsIntervalMs = 200;
 
     /// <summary>
-    /// Returns the ports on which a process receives routed requests, including the ports that a temporary replacement process
-    /// (stand-in) serves during an update.
+    /// Returns the ports on which a process receives requests from the proxies. Includes the ports that a temporary replacement
+    /// process (stand-in) serves during an update.
     /// </summary>
     internal static IEnumerable<PortSpec> ServingPorts(Assignment assignment) =>
         assignment.Spec.Ports.Where(port =>
@@ -43,8 +43,9 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether requests go to the regular process instead of its temporary replacement (stand-in). The regular process must be
-    /// listening, because a process without health checks counts as healthy before it listens.
+    /// Whether requests go to the regular process instead of its temporary replacement (stand-in). Being healthy is not enough:
+    /// the regular process must also be listening on its ports. A process without health checks counts as healthy even before it
+    /// listens.
     /// </summary>
     private bool OwnerServes(InstanceRuntime owner) =>
         CanServe(owner)
@@ -103,8 +104,9 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a process is still finishing requests and must not be stopped yet. The wait begins when the cluster routes
-    /// requests elsewhere. After the proxies have reloaded, the wait lasts until the connections that are still open have closed.
+    /// Whether a process is still finishing its open requests and must not be stopped yet. The wait begins when the cluster
+    /// routes new requests elsewhere. It ends when the proxies have reloaded their routes and the connections that were still
+    /// open have closed.
     /// </summary>
     private bool IsFinishingRequests(InstanceRuntime runtime, long run)
     {

@@ -16,8 +16,8 @@ public sealed partial class AgentCore
     private const int DrainDelayMs = 1_000;
 
     /// <summary>
-    /// Maximum number of reconciliation steps per instance in one pass. Exceeding the limit means that two rules contradict each
-    /// other.
+    /// Maximum number of steps for one instance in a single reconciliation. If the limit is exceeded, two reconciliation rules
+    /// contradict each other.
     /// </summary>
     private const int MaxStepsPerPass = 8;
 
@@ -30,8 +30,8 @@ public sealed partial class AgentCore
 
         _hasPartChanged = false;
         _parts = _instances.Keys.ToLookup(id => id.Parent);
-        // First decides for all parts which of them can skip the restart, because the next step of each part depends on the
-        // result.
+        // First decide which parts can skip a pending restart of their instance. The next step of every part depends on these
+        // decisions.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
         foreach (var instance in _instances.Keys.ToList())
         {
@@ -61,7 +61,8 @@ public sealed partial class AgentCore
         UpdateServing();
         if (_hasPartChanged)
         {
-            // Schedules another pass immediately, because a part that was already processed may be waiting for this change.
+            // Schedules another reconciliation immediately. A part that was handled earlier in this reconciliation may be waiting
+            // for the change that was just made.
             Wake(_nowMs);
         }
     }
@@ -203,7 +204,7 @@ public sealed partial class AgentCore
 
         var run = runtime.Current is { } current && !runtime.StopRequested.Contains(current.Run) ? current : null;
 
-        // The "Done" status applies to a single process and must not be carried over to the next process.
+        // The "Done" status describes only the process that has completed, so the next process must not inherit it.
         var previous =
             runtime.Status is { } reported
             && reported.Generation == assignment.Generation
@@ -307,8 +308,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. Draining is then unnecessary,
-    /// because clients wait for the next start.
+    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. The instance then does not
+    /// need to drain requests before it stops, because its clients are already waiting for it to start again.
     /// </summary>
     private static bool HasStoppedWrites(Assignment assignment) =>
         !assignment.Wanted
@@ -330,8 +331,8 @@ public sealed partial class AgentCore
         runtime.Assignment?.Spec.Stop ?? _memory.Accepted.GetValueOrDefault(runtime.Instance)?.Stop ?? StopPolicy.Default;
 
     /// <summary>
-    /// Whether a process is being stopped for failed health checks, which is the only reason to stop a process that matches its
-    /// assignment, unless the process is a stand-in.
+    /// Whether a process is being stopped because it failed its health checks. This is the only reason to stop a process that
+    /// matches its assignment. The exception is a temporary replacement process (stand-in), which may be stopped while healthy.
     /// </summary>
     private bool IsUnhealthy(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
@@ -368,7 +369,10 @@ public sealed partial class AgentCore
         _memory = _memory with { Accepted = _memory.Accepted.Remove(runtime.Instance) };
     }
 
-    /// <summary>Passes the leader's latest lease grant to the driver. This only ever extends a lease.</summary>
+    /// <summary>
+    /// Sends the latest lease expiry that the leader granted to the process driver. This method can extend a lease but never
+    /// shortens it.
+    /// </summary>
     private void RenewLease(InstanceRuntime runtime)
     {
         if (runtime is not { Assignment: { IsLeased: true } assignment, Lease: { } lease } || lease.Stamp != StampOf(assignment))
@@ -447,8 +451,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Tells the driver to discard the records of exited processes. The last record is retained until a newer process exists, so
-    /// that a restarted daemon can find the last exit.
+    /// Tells the process driver to discard its records of exited processes. The record of the last process is kept until a newer
+    /// process exists, so that a restarted daemon can find out how the instance last exited.
     /// </summary>
     private void ForgetOldRuns(InstanceRuntime runtime)
     {
@@ -504,7 +508,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the effects of this step. If the agent's durable state changed, the first effect persists that state.
+    /// Returns the effects (actions to carry out) that the current events produced. If the agent's persistent state has changed,
+    /// the first effect saves that state to disk.
     /// </summary>
     private List<AgentEffect> CollectEffects()
     {

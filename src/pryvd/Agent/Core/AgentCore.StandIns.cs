@@ -4,14 +4,17 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Replaces processes without downtime. A stand-in is a temporary process of the new version that serves requests while the
-/// regular process restarts. The release steps run first, and then the stand-ins start. The old processes stop only when every
-/// stand-in is healthy. A stand-in stops when the regular process serves again. All decisions are derived from the running
-/// processes, so a restarted daemon continues at the same point.
+/// Replaces processes without downtime by using stand-ins. A stand-in is a temporary process of the new version that serves
+/// requests while the regular process restarts. The order is: run the release steps, start the stand-ins, wait until all
+/// stand-ins are healthy, and stop the old processes. Each stand-in stops when its regular process serves requests again. Every
+/// decision is derived from the running processes, so a restarted daemon continues where it left off.
 /// </summary>
 public sealed partial class AgentCore
 {
-    /// <summary>Returns the parts of the instance, or its only process. The 'release' hook and stand-ins are left out.</summary>
+    /// <summary>
+    /// Returns the regular processes of an instance: one per part, or a single process if the instance has no parts. The
+    /// 'release' hook and temporary replacement processes (stand-ins) are excluded.
+    /// </summary>
     private IEnumerable<InstanceRuntime> MainProcesses(InstanceRuntime runtime) =>
         runtime.Assignment is { Parent: null } assignment ? [RuntimeOf(assignment.Owner)] : Parts(runtime);
 
@@ -70,7 +73,7 @@ public sealed partial class AgentCore
             : "parts that it needs are replaced, too";
     }
 
-    /// <summary>Whether processes of the new version can work while the previous version is still running.</summary>
+    /// <summary>Whether processes of the new version can be started while the previous version is still running.</summary>
     private bool CanOverlap(InstanceRuntime runtime) =>
         _assignments.RecordsNotes
         && !(runtime.Assignment!.Previous is { HasOtherParts: true } && MainProcesses(runtime).Any(RunsOtherVersion))
@@ -141,8 +144,8 @@ public sealed partial class AgentCore
         new(VersionStage.Failed, $"{reason}; 'pryvd logs {failed.Instance}' has its output", 1, null);
 
     /// <summary>
-    /// Returns the next action for a temporary replacement process (stand-in). Returns null if the rules for regular processes
-    /// apply.
+    /// Returns the next action for a temporary replacement process (stand-in). Returns null if the stand-in needs no special
+    /// handling and is treated like a regular process.
     /// </summary>
     private LocalStep? StepOfStandIn(InstanceRuntime standIn)
     {
@@ -181,8 +184,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Records that a temporary replacement process (stand-in) has failed. A single crash does not count as a failure, as with
-    /// any new version.
+    /// Records that a temporary replacement process (stand-in) has failed. One crash alone is not a failure, because any new
+    /// version is allowed to crash once.
     /// </summary>
     private LocalStep NoteFailure(InstanceRuntime standIn, LocalStep step)
     {
@@ -232,7 +235,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether the stop of a changed part must wait. An old process may still need the part to finish its open requests.
+    /// Whether a part that must be updated has to keep running for now. The old process of another part may still need this part
+    /// to finish its open requests.
     /// </summary>
     private bool WaitsForHandover(InstanceRuntime runtime) =>
         _stopsAtMs is null

@@ -6,9 +6,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The decision logic of a node's agent: a single-threaded state machine that turns events into effects, without I/O or a clock.
-/// The leader assigns instances. The agent decides only when to restart an instance, and when to delay a start because the
-/// instance may be running elsewhere.
+/// The decision logic of a node's agent. This single-threaded state machine receives events and returns effects (actions to carry
+/// out), and uses no I/O or clock. The leader decides which instances run on the node. The agent decides only when to restart an
+/// instance, and when to delay a start because the instance may still be running on another node.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -18,7 +18,8 @@ public sealed partial class AgentCore
     private const int ListIntervalMs = 10_000;
 
     /// <summary>
-    /// How long a check of an instance's folder stays valid for a start. After that, the folder may have been removed.
+    /// How long the result of checking an instance's folder stays valid. A later start checks the folder again, because the
+    /// folder may have been removed in the meantime.
     /// </summary>
     private const int FolderCheckValidMs = 1_000;
 
@@ -87,8 +88,8 @@ public sealed partial class AgentCore
         }
         else
         {
-            // Renew leases even without a process list. Listing waits for all pending starts, which may take longer than a lease
-            // lasts.
+            // Renew leases even if the driver has not listed its processes yet. The listing waits for all pending process starts,
+            // and leases could expire during that wait.
             _instances.Values.ToList().ForEach(RenewLease);
         }
 
@@ -338,7 +339,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Records a health change. A process that was adopted from an earlier daemon is assumed to have been healthy before.
+    /// Records a change in a process's health. If the process was already running when this daemon started, it is assumed to have
+    /// been healthy before.
     /// </summary>
     private void OnHealthChanged(AgentEvent.HealthChanged health) =>
         Change(health.Instance, f =>
@@ -388,7 +390,8 @@ public sealed partial class AgentCore
         );
         if (RuntimeOf(failed.Instance).Version is { } version)
         {
-            // The files of the version may be damaged, so they are checked again.
+            // The version's unpacked files may be damaged. Forget that the version is installed, so that its files are checked
+            // again.
             _versions.Remove(version);
         }
 

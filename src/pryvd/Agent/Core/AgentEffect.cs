@@ -5,7 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// An output of the agent. Order matters: <see cref="PersistMemory"/> must be durable before any later effect starts.
+/// An action that the agent's state machine asks its caller to carry out. Order matters: the write of <see cref="PersistMemory"/>
+/// must be on disk before any later effect starts.
 /// </summary>
 public abstract record AgentEffect
 {
@@ -20,7 +21,8 @@ public abstract record AgentEffect
     public sealed record ListRuns : AgentEffect;
 
     /// <summary>
-    /// Starts watching the assignment's configuration. Answered by <see cref="AgentEvent.Configured"/> now and after each change.
+    /// Starts watching the configuration of an assigned instance. An <see cref="AgentEvent.Configured"/> event follows once the
+    /// configuration is loaded, and again after each change.
     /// </summary>
     public sealed record Configure(Assignment Assignment) : AgentEffect;
 
@@ -31,7 +33,8 @@ public abstract record AgentEffect
     public sealed record InstallVersion(VersionKey Key, ComponentSpec Spec, Configuration Configuration) : AgentEffect;
 
     /// <summary>
-    /// Lists the unpacked versions that are needed; others may be deleted. Running versions are identified by number.
+    /// Lists the unpacked component versions that must stay on disk. All other versions may be deleted. Versions with a running
+    /// process are identified only by component name and version number.
     /// </summary>
     public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running)
         : AgentEffect;
@@ -55,8 +58,8 @@ public abstract record AgentEffect
     public sealed record Start(StartRequest Request) : AgentEffect
     {
         /// <summary>
-        /// Set only when starting the 'release' hook or the process that defines the hook. If the hook does not need to run on
-        /// the current data, the result is <see cref="AgentEvent.ReleaseSkipped"/>.
+        /// The assignment of the 'release' hook. Set only when starting the hook or the process that defines the hook. If the
+        /// instance's current data does not need the hook, the result is <see cref="AgentEvent.ReleaseSkipped"/>.
         /// </summary>
         public Assignment? Releasing { get; init; }
     }
@@ -68,14 +71,16 @@ public abstract record AgentEffect
     public sealed record Stop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
 
     /// <summary>
-    /// Updates the stop policy that the driver applies when it stops the process without a request from the agent.
+    /// Updates the stop policy of a running process. The process driver uses this policy when it stops the process on its own,
+    /// without a request from the agent.
     /// </summary>
     public sealed record SetStop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
 
     public sealed record SetLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
     /// <summary>
-    /// Shortens a lease that was extended for a planned daemon restart. The next process list shows the result.
+    /// Shortens a lease that was extended for a planned daemon restart. There is no result event; the driver's next process list
+    /// shows the new expiry.
     /// </summary>
     public sealed record ShortenLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
@@ -121,7 +126,10 @@ public abstract record AgentEffect
     /// <param name="LeaseEndBootMs">The new lease expiry, which is set before the replica accepts writes.</param>
     public sealed record ChangeRole(DriverInstance Run, Assignment Assignment, string RoleKey, long LeaseEndBootMs) : AgentEffect;
 
-    /// <summary>Records an unexpected exit for operators. A restarted daemon may count the same exit again.</summary>
+    /// <summary>
+    /// Counts an unexpected process exit, so that operators can see it. After a daemon restart, this effect may be issued again
+    /// for the same exit.
+    /// </summary>
     public sealed record CountRestart(InstanceId Instance, long Run, string ExitDescription) : AgentEffect;
 
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;
@@ -133,7 +141,7 @@ public abstract record AgentEffect
     /// <summary>Sends a report to the leader; answered by <see cref="AgentEvent.ReportAnswered"/> or <see cref="AgentEvent.ReportFailed"/>.</summary>
     public sealed record Report(AgentReport Message, int TimeoutMs) : AgentEffect;
 
-    /// <summary>An internal error blocks one instance. Other instances are not affected.</summary>
+    /// <summary>Reports an internal error that blocks one instance. Other instances are not affected.</summary>
     public sealed record Fault(InstanceId Instance, Exception Failure) : AgentEffect;
 
     /// <summary>Writes a message to the daemon's log.</summary>

@@ -5,16 +5,17 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// An input of the agent. Each effect that performs work is answered by exactly one event, whether it succeeds or fails.
+/// An input to the agent's state machine. When the state machine requests work through an effect, exactly one event reports the
+/// result, whether the work succeeded or failed.
 /// </summary>
 public abstract record AgentEvent
 {
     private AgentEvent() { }
 
-    /// <summary>Time has passed. Must be delivered no later than <see cref="AgentCore.NextWakeBootMs"/>.</summary>
+    /// <summary>A timer event. It must be delivered no later than <see cref="AgentCore.NextWakeBootMs"/>.</summary>
     public sealed record Tick : AgentEvent;
 
-    /// <summary>A new cluster state was applied.</summary>
+    /// <summary>This node has applied a new cluster state. The event carries the node's current assignments.</summary>
     public sealed record AssignmentsChanged(NodeAssignments Assignments) : AgentEvent;
 
     /// <summary>The result of <see cref="AgentEffect.ListRuns"/>: all processes that the driver tracks.</summary>
@@ -86,7 +87,9 @@ public abstract record AgentEvent
     public sealed record RemovedUsersDeleted(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
     /// <summary><see cref="AgentEffect.CreateFolder"/> failed.</summary>
-    /// <param name="DataLost">True if the data folder was created earlier but its marker file is missing (invariant 11).</param>
+    /// <param name="DataLost">
+    /// True if the data folder was created earlier, but the marker file that identifies the folder is now missing (invariant 11).
+    /// </param>
     public sealed record FolderFailed(InstanceId Instance, long Generation, string Reason, bool DataLost) : AgentEvent;
 
     /// <summary>An operator replaced or reset the instance's data, so the data folder is checked again immediately.</summary>
@@ -141,12 +144,15 @@ public abstract record AgentEvent
     public sealed record Measured(NodeMeasure Measure) : AgentEvent;
 
     /// <summary>
-    /// The node's address changed. Instances that start later get the new address. Running instances are not restarted while
-    /// their checks pass at the new address.
+    /// The node's address has changed. Instances that start later get the new address. A running instance is not restarted as
+    /// long as its health checks pass at the new address.
     /// </summary>
     public sealed record AddressChanged(AgentSelf Self) : AgentEvent;
 
-    /// <summary>The daemon is about to stop. A final report requests leases that outlast the stop.</summary>
+    /// <summary>
+    /// The daemon is about to stop. The agent sends the leader a final report that requests longer leases, so that instances keep
+    /// running while the daemon is down.
+    /// </summary>
     public sealed record StopPlanned : AgentEvent;
 
     /// <summary>

@@ -5,7 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>Agent state that must survive a daemon restart. Changes are persisted before the agent acts on them.</summary>
-/// <param name="Through">The newest assignment ever accepted on this node. Older cluster states are ignored.</param>
+/// <param name="Through">
+/// The epoch and generation of the newest assignment that this node has ever accepted. Older cluster states are ignored.
+/// </param>
 /// <param name="RunsBelow">Process numbers below this value may already have been used.</param>
 /// <param name="Accepted">Instances that may be running or storing data on this node.</param>
 public sealed record AgentMemory(
@@ -21,7 +23,10 @@ public sealed record AgentMemory(
     );
 }
 
-/// <summary>Orders assignments by age: first by epoch, then by the index of the command that issued them.</summary>
+/// <summary>
+/// Identifies how recent an assignment is. Values are compared first by cluster epoch, then by the log index of the command that
+/// issued the assignment.
+/// </summary>
 public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IComparable<AssignmentStamp>
 {
     public static readonly AssignmentStamp None = new(default, 0);
@@ -68,11 +73,13 @@ public sealed record AcceptedAssignment(
 }
 
 /// <summary>
-/// A lease that was granted before this node lost its data, or to a previous machine with the same node name. This daemon can
-/// neither see nor stop a process that runs under such a lease.
+/// A lease that was granted before this node lost its data, or that was granted to a previous machine with the same node name. A
+/// process may still be running under this lease, and this daemon can neither see nor stop it.
 /// </summary>
 /// <param name="EndBootMs">When the lease has certainly expired, on CLOCK_BOOTTIME.</param>
-/// <param name="MaxDurationMs">Maximum duration of the lease. After a reboot, the full duration is counted again.</param>
+/// <param name="MaxDurationMs">
+/// Maximum duration of the lease. If the machine reboots, the agent waits for this full duration again.
+/// </param>
 public sealed record InheritedLease(long EndBootMs, long MaxDurationMs)
 {
     public InheritedLease ClampTo(long nowBootMs) =>

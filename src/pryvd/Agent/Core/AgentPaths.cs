@@ -19,14 +19,16 @@ public sealed record AgentPaths(string Data)
     /// <summary>The content-addressed artifact store.</summary>
     public string Artifacts => $"{Data}/artifacts";
 
-    /// <summary>Unpacked versions: COMPONENT/VERSION-CONTENT.</summary>
+    /// <summary>
+    /// Folder of the unpacked component versions. Each version is in a subfolder named COMPONENT/VERSION-CONTENT.
+    /// </summary>
     public string Versions => $"{Data}/components";
 
     public string Homes => $"{Data}/homes";
 
     /// <summary>
-    /// Folder for the latest snapshot of each data folder. The snapshots share disk blocks with the data and are used only to
-    /// detect changes. No component can have this folder's name.
+    /// Folder that holds the latest snapshot of each data folder. The snapshots share disk blocks with the data and are used only
+    /// to detect changes. The folder's name is not a valid component name, so it cannot collide with a component's folder.
     /// </summary>
     public string SnapshotReferences => $"{Homes}/.snapshots";
 
@@ -38,7 +40,7 @@ public sealed record AgentPaths(string Data)
     /// <summary>Folder of the configuration files that are rendered from templates.</summary>
     public string Files => $"{Data}/files";
 
-    /// <summary>Output of instances.</summary>
+    /// <summary>Folder of the instances' log output.</summary>
     public string Logs => $"{Data}/logs";
 
     public string Version(VersionKey key) =>
@@ -61,7 +63,7 @@ public sealed record AgentPaths(string Data)
     public string Staging(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{StagingSuffix}{job}");
 
-    /// <summary>This node's record of the last backup of an instance.</summary>
+    /// <summary>Path of the file in which this node records the last backup of an instance.</summary>
     public string LastBackupInfo(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
 
     /// <summary>Folder of the file lists that a job uses while copying the instance's data.</summary>
@@ -73,7 +75,9 @@ public sealed record AgentPaths(string Data)
     /// </summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
-    /// <summary>The snapshot of an instance's standby at a time, in milliseconds of the cluster's time.</summary>
+    /// <summary>
+    /// Path of the standby snapshot that was taken at the given time. The time is cluster time in milliseconds.
+    /// </summary>
     public string History(InstanceId instance, long timeMs) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyPolicy.HistorySuffix}{timeMs}");
 
@@ -84,8 +88,8 @@ public sealed record AgentPaths(string Data)
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
     /// <summary>
-    /// The folder of an instance's rendered configuration files. If the instance has no parts, its temporary replacement process
-    /// (stand-in) uses a sibling folder instead of a subfolder.
+    /// The folder of an instance's rendered configuration files. If the instance has no parts, the folder of its temporary
+    /// replacement process (stand-in) is next to the instance's folder, not inside it.
     /// </summary>
     public string FilesOf(InstanceId instance) =>
         instance.Part == StandIns.Name ? $"{Files}/{instance.Parent}.{StandIns.Name}" : $"{Files}/{instance}";
@@ -94,7 +98,10 @@ public sealed record AgentPaths(string Data)
     public string RootOf(Assignment assignment) =>
         assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
 
-    /// <summary>The data folder of an assignment: the root folder, or a subfolder for a part that is not a container.</summary>
+    /// <summary>
+    /// The data folder for an assigned instance or part. A part that is not a container uses a subfolder of the instance's root
+    /// folder. All others use the root folder itself.
+    /// </summary>
     public string DataOf(Assignment assignment) => RootOf(assignment) + SubfolderOf(assignment);
 
     /// <summary>

@@ -9,7 +9,8 @@ internal static class CloneView
     private const string Loopback = "127.0.0.1";
 
     /// <summary>
-    /// Returns the assignment with the ports and the role that its programs use. Other components are unchanged.
+    /// For a cloned component, returns the assignment with the ports and the role that the clone's programs use. For any other
+    /// component, returns the assignment unchanged.
     /// </summary>
     public static Assignment AssignmentOf(Assignment assignment)
     {
@@ -29,7 +30,10 @@ internal static class CloneView
         };
     }
 
-    /// <summary>Returns the node as the programs see it. The network of an isolated clone has only a loopback address.</summary>
+    /// <summary>
+    /// Returns the description of this node that an instance's programs receive. The programs of an isolated clone see only a
+    /// loopback address.
+    /// </summary>
     public static AgentSelf SelfOf(Assignment assignment, AgentSelf self) =>
         assignment.Spec.Cloned is { IsIsolated: true }
             ? self with

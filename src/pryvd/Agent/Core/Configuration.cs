@@ -26,7 +26,7 @@ public sealed record Configuration
         StringComparer.Ordinal
     );
 
-    /// <summary>For assignments that need no configuration.</summary>
+    /// <summary>The empty configuration, for assignments that need no variables or files.</summary>
     public static readonly Configuration None = new() { Generation = 0, SpecVersion = 0 };
 
     /// <summary>Generation of the assignment that this configuration belongs to.</summary>

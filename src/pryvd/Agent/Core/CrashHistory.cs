@@ -7,15 +7,18 @@ namespace Pryvd.Agent.Core;
 /// <summary>
 /// Tracks the crashes of an instance under one assignment, to compute the restart backoff and detect crash loops.
 /// </summary>
-/// <param name="Streak">Number of crashes since a process last stayed up for the whole crash loop window.</param>
+/// <param name="Streak">
+/// Number of crashes since a process last ran without crashing for the whole time window used to detect crash loops.
+/// </param>
 /// <param name="RecentCrashes">Times of the latest crashes within the window, on CLOCK_BOOTTIME.</param>
 /// <param name="IsLoop">Whether the instance is in a crash loop. Cleared when a process stays up for the whole window.</param>
 /// <param name="NextAtMs">Earliest time of the next start.</param>
 public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes, bool IsLoop, long NextAtMs)
 {
     /// <summary>
-    /// An instance is in a crash loop after this many consecutive starts that never pass a health check. Such starts fail too
-    /// slowly to reach the normal crash limit within the time window.
+    /// Number of consecutive starts that never pass a health check, after which an instance counts as being in a crash loop. A
+    /// separate limit is needed because each such start takes a long time to fail. The normal limit on crashes per time window
+    /// would never be reached.
     /// </summary>
     private const int MaxNeverHealthy = 2;
 
@@ -55,8 +58,8 @@ public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes
     }
 
     /// <summary>
-    /// How long an instance in a crash loop must run before it counts as healthy. Crashes further apart than this would not form
-    /// a loop.
+    /// How long an instance in a crash loop must run before it counts as healthy. If its crashes were further apart than this,
+    /// they would not be detected as a crash loop.
     /// </summary>
     public static int StableAfterMs(RestartPolicy policy) => policy.LoopWindowMs / Math.Max(1, policy.LoopCrashes);
 }

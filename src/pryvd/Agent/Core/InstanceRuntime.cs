@@ -32,13 +32,13 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>The reason why the current process could not be notified of changed files.</summary>
     public string ReloadError { get; init; } = "";
 
-    /// <summary>The status that the cluster has recorded under this assignment.</summary>
+    /// <summary>The instance's status as recorded in the cluster state for the current assignment.</summary>
     public InstanceStatus? Recorded { get; init; }
 
     /// <summary>The live processes, oldest first. More than one process is an error that reconciliation corrects.</summary>
     public ImmutableList<DriverInstance> Alive { get; init; } = [];
 
-    /// <summary>Id of a process that was started before the daemon restarted.</summary>
+    /// <summary>Id of a process that was already running when this daemon started.</summary>
     public long? AdoptedRun { get; init; }
 
     /// <summary>
@@ -49,7 +49,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>The connections that the draining process has yet to finish. Null until they have been read.</summary>
     public ImmutableHashSet<string>? OpenConnections { get; init; }
 
-    /// <summary>The earliest time for the next reading of the process's sockets. Null while a reading is in progress.</summary>
+    /// <summary>The earliest time at which the process's sockets may be read again. Null while they are being read.</summary>
     public long? ReadSocketsAtMs { get; init; } = 0;
 
     /// <summary>Id of the process that was seen listening on all its routed ports.</summary>
@@ -88,8 +88,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public ImmutableList<long> Ended { get; init; } = [];
 
     /// <summary>
-    /// Ids of exited processes whose records the driver still stores. The records are released at the next start, so that a
-    /// restarted daemon can find the last exit.
+    /// Ids of exited processes whose records the process driver still stores. The records are kept until the instance starts
+    /// again, so that a restarted daemon can find out how the instance last exited.
     /// </summary>
     public ImmutableList<long> RetainedExits { get; init; } = [];
 
@@ -131,7 +131,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public HealthResult? StoppedUnhealthy { get; init; }
 
     /// <summary>
-    /// The replica role that is currently being applied, either to a running process or by copying data from the primary.
+    /// The role that the replica is currently switching to. The switch either notifies the running process or copies the data
+    /// from the primary.
     /// </summary>
     public string? PendingRole { get; init; }
 
@@ -184,8 +185,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public bool IsIdle => Alive.Count == 0 && Starting is null;
 
     /// <summary>
-    /// Whether the instance must run once per boot and has not yet run since the last boot. The driver reports exit times only
-    /// for processes that exited since the last boot.
+    /// Whether the instance must run once per boot and has not run since the last boot. This can be detected because the process
+    /// driver reports an exit time only for processes that exited after the last boot.
     /// </summary>
     public bool AwaitsBoot =>
         Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
@@ -240,8 +241,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
         && hash != notified;
 
     /// <summary>
-    /// Whether the current process was exempted from the last restart. Later configuration changes take effect at the next
-    /// restart.
+    /// Whether the current process was allowed to keep running when its instance was last restarted. If the configuration changes
+    /// afterwards, the change takes effect at the next restart.
     /// </summary>
     private bool IsRestartSkipped(Assignment assignment) =>
         assignment.RestartsChanged
@@ -251,8 +252,10 @@ public sealed record InstanceRuntime(InstanceId Instance)
 }
 
 /// <summary>The status of an instance's home or scratch folder.</summary>
-/// <param name="RecheckAtMs">When to check the folder again. A ready folder is checked only before the next start after this
-/// time.</param>
+/// <param name="RecheckAtMs">
+/// When the folder should be checked again. If the folder is ready, the check is postponed until the first instance start after
+/// this time.
+/// </param>
 public sealed record FolderStatus(FolderStage Stage, string Reason, int Failures, long RecheckAtMs)
 {
     public static readonly FolderStatus Unknown = new(FolderStage.Unknown, "", 0, 0);
@@ -277,7 +280,8 @@ public sealed record FailedAttempt(string Reason, int Failures, long RetryAtMs)
 public sealed record GrantedLease(AssignmentStamp Stamp, long EndBootMs, long TtlMs)
 {
     /// <summary>
-    /// Whether the lease is valid long enough to start a process. The lease must last until the next report can renew it.
+    /// Whether the lease lasts long enough to start a process. The lease must stay valid until this node's next report to the
+    /// leader can renew it.
     /// </summary>
     public bool IsFreshFor(AssignmentStamp stamp, long nowBootMs) =>
         Stamp == stamp && EndBootMs - nowBootMs >= Math.Max(1, TtlMs / 3);
@@ -306,7 +310,9 @@ public sealed record LocalStatus(
 
     public StatusReason ReasonCode { get; init; }
 
-    /// <summary>Set only in the status of a whole instance.</summary>
+    /// <summary>
+    /// The ports that are serving requests. Set only in the status of a whole instance, not in the status of a part.
+    /// </summary>
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
     /// <summary>

@@ -51,12 +51,18 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
     public LocalStep With(StatusReason reasonCode) => this with { Detail = reasonCode.Sentence(), ReasonCode = reasonCode };
 }
 
-/// <summary>Compares an instance's assignment with its actual processes and computes the next step as a pure function.</summary>
+/// <summary>
+/// Compares an instance's assignment with the processes that are actually running, and computes the next action. The computation
+/// is a pure function.
+/// </summary>
 public static class LocalDiff
 {
     public const string PreviousRunStopping = "stopping the previous run first";
 
-    /// <summary>An instance that has only process checks is healthy after running for this long.</summary>
+    /// <summary>
+    /// If an instance's health checks only test that its process is running, the instance counts as healthy after running for
+    /// this long.
+    /// </summary>
     private const int SettleMs = 500;
 
     /// <summary>Returns the next step for an instance.</summary>
@@ -89,8 +95,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Returns the next action for an instance that should be stopped. If a job has copied data to this node, that data is still
-    /// moved into the data folder, even if the instance never starts here.
+    /// Returns the next action for an instance that should be stopped. If a job has copied the instance's data to this node, the
+    /// data is still moved into the instance's data folder, even if the instance never starts on this node.
     /// </summary>
     private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) =>
         runtime.Alive.Count > 0
@@ -104,8 +110,8 @@ public static class LocalDiff
                 );
 
     /// <summary>
-    /// Returns the step for an instance that stays stopped until its data has been copied. The data folder is checked in the
-    /// meantime, because lost data would block the copy forever.
+    /// Returns the next action for an instance that stays stopped until a job has copied its data. The data folder is still
+    /// checked during the wait, because the copy could never finish if the data were lost.
     /// </summary>
     private static LocalStep AwaitCopy(InstanceRuntime runtime, long nowMs)
     {
@@ -176,7 +182,8 @@ public static class LocalDiff
             && WaitForConfiguration(runtime) is { } missing
         )
         {
-            // A restart is due, but the process is left running because it could not be started again.
+            // The process should be restarted, but its configuration is missing or invalid. Leave the process running, because it
+            // could not be started again.
             return missing.State is null ? missing : CannotRestart(Running(runtime, run, nowMs), runtime.Configuration!);
         }
 
@@ -268,7 +275,9 @@ public static class LocalDiff
             .With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
     }
 
-    /// <summary>Withholds the healthy status until the 'thaw' hook has run, if the instance's data may be frozen.</summary>
+    /// <summary>
+    /// If the instance's data may be frozen, keeps the instance from being reported as healthy until its 'thaw' hook has run.
+    /// </summary>
     private static LocalStep AfterThaw(InstanceRuntime runtime, DriverInstance run, LocalStep step, long nowMs)
     {
         if (step.State != InstanceState.Healthy || !runtime.NeedsThaw)
@@ -331,8 +340,9 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Returns the status according to the version verification. A version that fails is reported as unhealthy, so that it
-    /// receives no traffic. The process is not restarted, because the verification would fail again.
+    /// Returns the instance's status based on the verification check of a newly deployed version. If the check fails, the
+    /// instance is reported as unhealthy, so that it receives no traffic. The process is not restarted, because the check would
+    /// fail again.
     /// </summary>
     private static LocalStep Verified(InstanceRuntime runtime, DriverInstance run) =>
         runtime switch
@@ -347,7 +357,10 @@ public static class LocalDiff
                 .With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
         };
 
-    /// <summary>Converts a health check result into a step. Reaching the failure threshold is treated like a crash.</summary>
+    /// <summary>
+    /// Returns the next action and status for a health check result. An instance whose checks reach the failure threshold is
+    /// treated as if it had crashed.
+    /// </summary>
     private static LocalStep Checked(RestartPolicy policy, HealthResult health) =>
         health.Healthy
             ? LocalStep.Status(InstanceState.Healthy, health.Detail) with
@@ -372,8 +385,8 @@ public static class LocalDiff
         && (recorded.Restart == run.Restart || (recorded.Restart == runtime.Assignment.Restart && runtime.IsUpToDate(run)));
 
     /// <summary>
-    /// Returns the step for an instance that is not running. Before starting the instance, waits for missing prerequisites, the
-    /// backoff, the lease and a fresh check of the data folder, in that order.
+    /// Returns the next action for an instance that is not running. Before a start, the instance waits for the following, in
+    /// order: missing prerequisites, the restart backoff, its lease, and a fresh check of its data folder.
     /// </summary>
     private static LocalStep StepWhenStopped(
         InstanceRuntime runtime,
@@ -434,9 +447,9 @@ public static class LocalDiff
         );
 
     /// <summary>
-    /// Whether a release step can be skipped after a rollback because it has already succeeded in the restored version. The
-    /// 'release' hook is skipped in the same way. A step with a shared folder runs again, because the newer version may have
-    /// written to that folder.
+    /// Whether a release step can be skipped after a rollback, because the step already succeeded when the restored version was
+    /// first deployed. The 'release' hook is skipped for the same reason. A step that uses a shared folder runs again, because
+    /// the newer version may have written to that folder.
     /// </summary>
     private static bool IsRolledBackStep(InstanceRuntime runtime, Assignment assignment) =>
         runtime.LastEnd is { } last
@@ -447,7 +460,8 @@ public static class LocalDiff
         && ReleaseSteps.IsStep(assignment);
 
     /// <summary>
-    /// Whether a run-once instance has used up its retries. The cluster's record covers failures that this daemon has not seen.
+    /// Whether a run-once instance has used up its retries. The status recorded in the cluster is checked too, because it
+    /// includes failures that this daemon has not seen.
     /// </summary>
     private static bool HasExhaustedRetries(InstanceRuntime runtime, Assignment assignment) =>
         assignment.Spec.Restart.Retries is { } retries
@@ -455,7 +469,10 @@ public static class LocalDiff
         && runtime is { IsIdle: true, AwaitsBoot: false }
         && (runtime.Crashes.Failures > retries || RunOnce.HasFailedPermanently(assignment, runtime.Recorded));
 
-    /// <summary>Installs the version while the folder is waiting for free space or for incoming data.</summary>
+    /// <summary>
+    /// Lets the component version be installed while the instance's folder is not ready yet, because disk space is lacking or its
+    /// data has not arrived.
+    /// </summary>
     private static LocalStep? InstallWhileWaiting(InstanceRuntime runtime, VersionInstallState version, long nowMs) =>
         runtime.Folder is { Stage: FolderStage.Failed, RecheckAtMs: var recheckAtMs }
         && nowMs < recheckAtMs
@@ -487,8 +504,8 @@ public static class LocalDiff
         };
 
     /// <summary>
-    /// Returns a waiting step if the configuration is not loaded or is invalid. No timer is needed, because a new configuration
-    /// arrives as an event.
+    /// Returns a step that makes the instance wait if its configuration is invalid or not loaded yet. No retry timer is needed,
+    /// because an event announces each new configuration.
     /// </summary>
     private static LocalStep? WaitForConfiguration(InstanceRuntime runtime) =>
         runtime.Configuration switch
@@ -539,7 +556,10 @@ public static class LocalDiff
             : null;
     }
 
-    /// <summary>Returns a waiting step if a leased instance cannot start or become the primary yet, and otherwise null.</summary>
+    /// <summary>
+    /// Returns a step that makes the instance wait if its lease does not yet allow it to start or become the primary. Otherwise
+    /// returns null.
+    /// </summary>
     public static LocalStep? WaitForLease(InstanceRuntime runtime, Assignment assignment, AssignmentStamp stamp, long nowMs)
     {
         if (assignment.IsLeased && runtime.PreviousLease is { } previous && nowMs < previous.EndBootMs)

@@ -11,7 +11,9 @@ namespace Pryvd.Agent.Core;
 /// assignments are unknown.</param>
 /// <param name="Mine">The assignments. An instance with parts has one assignment per part.</param>
 /// <param name="Recorded">The statuses that the cluster has recorded for the current generation of each assignment.</param>
-/// <param name="MaxLeaseMs">Maximum time, on any clock, for which an earlier lease of this node can remain valid.</param>
+/// <param name="MaxLeaseMs">
+/// Maximum time for which a lease that was granted to this node earlier can remain valid, as measured on any node's clock.
+/// </param>
 public sealed record NodeAssignments(
     Epoch Epoch,
     LogIndex Applied,
@@ -68,7 +70,8 @@ public sealed record NodeAssignments(
     }
 
     /// <summary>
-    /// Expands an instance's assignment into one assignment per part, plus assignments for the 'release' hook and stand-ins.
+    /// Splits an instance's assignment into one assignment per process: one for each part, one for the 'release' hook, and one
+    /// for each temporary replacement process (stand-in).
     /// </summary>
     public static IEnumerable<Assignment> ProgramsOf(Assignment assignment)
     {

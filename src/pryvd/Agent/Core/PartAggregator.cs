@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Merges the parts of an instance for the report to the leader, which contains one status, one lease and one replication
-/// position per instance.
+/// Combines the state of an instance's parts into a single entry. Reports to the leader contain only one status, one lease and
+/// one replication position per instance.
 /// </summary>
 internal static class PartAggregator
 {
@@ -33,8 +33,10 @@ internal static class PartAggregator
     ];
 
     /// <summary>Returns one combined entry per instance.</summary>
-    /// <param name="all">The parts of each instance must be adjacent. A part without an assignment belongs to a previous version,
-    /// or to an instance that is no longer on this node.</param>
+    /// <param name="all">
+    /// The state of all parts. Parts of the same instance must be adjacent in the sequence. A part without an assignment belongs
+    /// to a previous version, or to an instance that is no longer on this node.
+    /// </param>
     public static IEnumerable<InstanceRuntime> Aggregate(IEnumerable<InstanceRuntime> all)
     {
         var group = new List<InstanceRuntime>();
@@ -60,8 +62,9 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Derives a part's status from the recorded status of its instance. The part may have been running since an earlier version.
-    /// The result contains only this part's status text, and does not inherit a permanent failure from another part.
+    /// Derives one part's status from the status that the cluster has recorded for the whole instance. The part may still be
+    /// running an earlier version. The result contains only this part's status text. If another part has failed permanently, this
+    /// part is not marked as failed.
     /// </summary>
     public static InstanceStatus StatusOfPart(InstanceStatus status, Assignment assignment)
     {
@@ -131,8 +134,8 @@ internal static class PartAggregator
             ? parent
             : parent with
             {
-                // A leftover process may still write, so no other node may take over the instance or its data until the process
-                // has exited (invariant 7).
+                // Counts leftover processes as part of the instance, because they may still write data. No other node may take
+                // over the instance or its data until they have exited (invariant 7).
                 Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
                 Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
                 RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.RequestedLeaseEndMs)),
@@ -169,8 +172,8 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Whether a part must not serve requests yet because a hook must first run on its data. Also true if the data has not been
-    /// checked yet.
+    /// Whether a part must not serve requests yet, because its data may still be frozen or may include data of removed users.
+    /// Also true if the data has not been checked yet.
     /// </summary>
     private static bool MayHaveUnfitData(InstanceRuntime part) =>
         part.Assignment is { IsAuxiliary: false, Spec.Hooks: var hooks }
@@ -209,8 +212,8 @@ internal static class PartAggregator
         counted = isDone ? parts : counted;
         if (counted.Exists(StillRunsPrevious))
         {
-            // Ignores the release steps, which belong to the new version. Their progress appears in the status of the parts that
-            // wait for them.
+            // Leaves the new version's release steps out of the instance's status. Their progress is already shown in the status
+            // of the parts that wait for them.
             counted =
             [
                 .. counted

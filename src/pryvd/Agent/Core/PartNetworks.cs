@@ -33,7 +33,7 @@ internal static class PartNetworks
                 [
                     .. assignment
                         .Spec.Ports.Where(port => port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment))
-                        // The guard forwards the ports of an isolated clone.
+                        // Publishes no ports for an isolated clone, because the guard process forwards its ports instead.
                         .Where(_ => assignment.Spec.Cloned is not { IsIsolated: true })
                         .SelectMany(port =>
                             HostsOf(port, self)
@@ -62,8 +62,8 @@ internal static class PartNetworks
             };
 
     /// <summary>
-    /// Returns the port number that a part uses for a port of its instance: the container port in an isolated network, and
-    /// otherwise the host port.
+    /// Returns the port number under which a part reaches one of its instance's ports. This is the container's port number if the
+    /// part runs in a container network, and otherwise the host's port number.
     /// </summary>
     public static int PortFor(Assignment assignment, string name, int number) =>
         IsIsolated(assignment) && assignment.Spec.Ports.FirstOrDefault(port => port.Name == name)?.Inside is { } inside
@@ -71,8 +71,9 @@ internal static class PartNetworks
             : number;
 
     /// <summary>
-    /// Returns the names of the auxiliary containers: the 'release' hook and the temporary replacements (stand-ins). Their
-    /// addresses follow the addresses of the parts. Each needs its own address, because they can run at the same time.
+    /// Returns the names of the auxiliary containers, which run the 'release' hook and the temporary replacement processes
+    /// (stand-ins). Each of them needs its own IP address, because they can run at the same time. Their addresses are allocated
+    /// after the addresses of the parts.
     /// </summary>
     private static IEnumerable<string> AuxiliaryNames(Assignment assignment)
     {
@@ -85,13 +86,19 @@ internal static class PartNetworks
         return assignment.Parent.Spec.Hooks.ContainsKey(HookNames.Release) ? standIns.Prepend(HookNames.Release) : standIns;
     }
 
-    /// <summary>Returns the part whose ports the container publishes.</summary>
+    /// <summary>
+    /// Returns the name of the part whose ports this container publishes. A temporary replacement process (stand-in) publishes
+    /// the ports of the part that it replaces.
+    /// </summary>
     private static string PublisherOf(Assignment assignment) =>
         assignment.IsStandIn ? assignment.Owner.Part : assignment.Instance.Part;
 
     private static bool IsIsolated(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 
-    /// <summary>Returns the part that publishes a port, which is the part that owns the container network.</summary>
+    /// <summary>
+    /// Returns the name of the part that publishes a port on the node. If the port belongs to a part that uses another part's
+    /// network, the other part publishes it.
+    /// </summary>
     private static string OwnerOf(Assignment assignment, PortSpec port) =>
         assignment.Parent!.Spec.Parts.First(part => part.Name == port.Part) is { Network: { Length: > 0 } other }
             ? other

@@ -7,9 +7,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Replaces variable values in messages with the original text from the component file. Any user of the machine can read
-/// messages, and a value may be a secret. Every message that quotes a command, an environment or program output must pass through
-/// this class.
+/// Hides variable values in messages by replacing each value with the original text from the component file. This is necessary
+/// because a value may be a secret, and any user of the machine can read the messages. Every message that quotes a command, an
+/// environment or program output must pass through this class.
 /// </summary>
 public sealed class Redactor
 {
@@ -19,7 +19,9 @@ public sealed class Redactor
     /// <summary>Shorter values are not redacted, because they would match in too many messages.</summary>
     private const int MinValueLength = 3;
 
-    /// <summary>Messages shorter than this are never truncated.</summary>
+    /// <summary>
+    /// A message shorter than this is assumed not to have been truncated, so it cannot end with a partial secret.
+    /// </summary>
     private const int MinTruncatedLength = 499;
 
     /// <summary>Maps each value to its replacement, longest value first. Built on first use.</summary>
@@ -108,7 +110,10 @@ public sealed class Redactor
         ClusterVariables.IsName(name)
         || (spec.Environment.TryGetValue(name, out var value) && Placeholders.NamesIn(value).Any(ClusterVariables.IsName));
 
-    /// <summary>Splits a secret into fragments, because a program may quote one line of a key or one value of a map.</summary>
+    /// <summary>
+    /// Splits a secret into pieces that are redacted separately. A program may print only one line of a multi-line key, or only
+    /// one value of a map.
+    /// </summary>
     private static IEnumerable<string> Fragments(string json)
     {
         using var document = JsonDocument.Parse(json);

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Schedules the reports to the leader. Only one report is in flight at a time, and changes that occur meanwhile are sent right
-/// after the reply.
+/// Schedules this node's status reports to the leader. Only one report is in flight at a time. Changes that occur in the meantime
+/// are sent as soon as the leader has replied.
 /// </summary>
 /// <param name="Sequence">Number of the last report sent.</param>
 /// <param name="SentAtMs">When the last report was sent, on CLOCK_BOOTTIME. Leases are counted from this time.</param>
@@ -41,8 +41,8 @@ public sealed record ReportSchedule(
     private long LeaderHomesHash { get; init; }
 
     /// <summary>
-    /// Timeout for one report. Leases are counted from the time of sending, so a slow report is abandoned in favor of a newer
-    /// report.
+    /// Timeout for one report to the leader. A lease period starts when the report is sent, so a late reply would grant an almost
+    /// expired lease. Sending a new report is better than waiting longer.
     /// </summary>
     public int TimeoutMs => Math.Clamp(2 * IntervalMs, MinTimeoutMs, MaxTimeoutMs);
 
@@ -71,8 +71,10 @@ public sealed record ReportSchedule(
 
     /// <summary>Applies the leader's reply.</summary>
     /// <param name="intervalMs">Time until the next report, as specified by the leader.</param>
-    /// <param name="leaderHomesHash">Hash of the leader's list of this node's data folders. A new leader lacks this list and
-    /// needs it for planning, so the next report is then sent immediately.</param>
+    /// <param name="leaderHomesHash">
+    /// Hash of the leader's list of this node's data folders. A newly elected leader does not have this list but needs it for
+    /// planning. In that case, the next report is sent immediately.
+    /// </param>
     public ReportSchedule Answered(int intervalMs, long leaderHomesHash) =>
         this with
         {
@@ -92,7 +94,9 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>Builds the report from the current state.</summary>
-    /// <param name="isListed">Whether the driver's process list has been read, so that lease expiries can be reported.</param>
+    /// <param name="isListed">
+    /// Whether the driver's process list has been read. Lease expiries can be reported only after that.
+    /// </param>
     public AgentReport Message(
         AgentSelf self,
         NodeMeasure measure,
@@ -137,9 +141,9 @@ public sealed record ReportSchedule(
     }
 
     /// <summary>
-    /// Whether the report requests a lease for the instance. A running instance retains its lease until it exits, so that it is
-    /// not reassigned during a slow stop. An instance that should start also requests a lease, unless the machine is shutting
-    /// down.
+    /// Whether the report to the leader requests a lease for the instance. A running instance requests its lease until it has
+    /// exited, so that the leader does not reassign it during a slow stop. An instance that should start also requests a lease,
+    /// unless the machine is shutting down.
     /// </summary>
     private bool IsClaimed(InstanceRuntime runtime, bool isListed) =>
         runtime.Assignment is { IsLeased: true } assignment
@@ -150,8 +154,9 @@ public sealed record ReportSchedule(
         );
 
     /// <summary>
-    /// Whether the local status differs from the status that the cluster has recorded. A missing record means "pending and not
-    /// running", which is wrong if a process of a previous assignment is still alive.
+    /// Whether the instance's local status differs from the status that the cluster has recorded. If no status is recorded, the
+    /// cluster assumes that the instance is pending and not running. That assumption is wrong while a process of a previous
+    /// assignment is still alive.
     /// </summary>
     private static bool DiffersFromRecord(InstanceRuntime runtime) =>
         runtime.Status is { } status
@@ -183,8 +188,8 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>
-    /// Until 0.6: encodes the reason code as the phrase that 0.4 nodes search for, because the cluster may still contain such
-    /// nodes.
+    /// Until 0.6: writes the reason code into the status text as a fixed phrase. The cluster may still contain version 0.4 nodes,
+    /// which search the status text for these phrases.
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {

@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Derives the steps that a replica's role requires: copying data from the primary before a start, and a hook or a restart after
-/// a role change.
+/// Computes the actions that a replica needs in order to take on its role. Before a start, a follower copies the data from the
+/// primary. After a role change, the replica runs a hook or restarts.
 /// </summary>
 internal static class RoleDiff
 {
@@ -55,8 +55,8 @@ internal static class RoleDiff
     }
 
     /// <summary>
-    /// Returns the step that a follower needs before it starts, or null. If there is no primary, the follower starts with its
-    /// previously copied data, so that it can be promoted.
+    /// Returns the action that a follower replica needs before it starts, or null if it needs none. If there is no primary, the
+    /// follower starts with the data that it copied earlier, so that it can be promoted to primary.
     /// </summary>
     public static LocalStep? BeforeStart(InstanceRuntime runtime)
     {

@@ -14,7 +14,9 @@ public static class ShutdownSteps
     public const int TimeoutMs = 3_000;
 
     /// <summary>Returns the next shutdown step for an instance.</summary>
-    /// <param name="stopsAtMs">When to stop the instance regardless of the cluster's record, on CLOCK_BOOTTIME.</param>
+    /// <param name="stopsAtMs">
+    /// The time, on CLOCK_BOOTTIME, at which the instance is stopped even if the cluster has not yet recorded it as unhealthy.
+    /// </param>
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
     public static LocalStep StepOf(InstanceRuntime runtime, long stopsAtMs, long nowMs)
     {

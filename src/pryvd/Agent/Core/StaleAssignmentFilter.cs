@@ -4,14 +4,15 @@ using Pryv.Consensus;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Rejects assignments from an outdated cluster state, which could stop running instances or create a data folder twice. The
-/// state can be outdated if the node lost its data and is catching up, or if the cluster was recovered from a lagging node.
+/// Rejects assignments from an outdated cluster state. Acting on them could stop running instances or create a data folder twice.
+/// The state can be outdated if this node lost its data and is catching up, or if the cluster was recovered from a node that
+/// lagged behind.
 /// </summary>
 public static class StaleAssignmentFilter
 {
     /// <summary>Returns the reason why the assignments cannot be accepted yet, or null if they can.</summary>
     /// <param name="assignments">The assignments in the currently applied state.</param>
-    /// <param name="through">The newest assignment accepted so far.</param>
+    /// <param name="through">The epoch and generation of the newest assignment that this node has accepted so far.</param>
     /// <param name="confirmed">Epoch and applied index of the leader that replied last, or null if none has.</param>
     public static string? FindRejection(
         NodeAssignments assignments,

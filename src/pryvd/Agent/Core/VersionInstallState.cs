@@ -24,7 +24,9 @@ public enum VersionStage
 
 /// <summary>The installation state of a version, including when to retry after a failure.</summary>
 /// <param name="Failures">Number of consecutive failures.</param>
-/// <param name="RetryAtMs">On CLOCK_BOOTTIME. Null if only a new assignment triggers a retry.</param>
+/// <param name="RetryAtMs">
+/// When to retry the installation, on CLOCK_BOOTTIME. Null if only a new assignment triggers a retry.
+/// </param>
 public sealed record VersionInstallState(VersionStage Stage, string Reason, int Failures, long? RetryAtMs)
 {
     public static readonly VersionInstallState Unknown = new(VersionStage.Unknown, "", 0, null);
@@ -45,7 +47,8 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
     public bool HasVolumes { get; init; }
 
     /// <summary>
-    /// Whether plain restarts are also delayed until the version is ready. The running process continues in the meantime.
+    /// Whether even a restart without a version change must wait until this installation is ready. The current process keeps
+    /// running during the wait.
     /// </summary>
     public bool DelaysRestart { get; init; }
 

@@ -5,8 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Manages the staging folder that receives an instance's data on the target node of a move. Only root can enter its parent
-/// folder, because files get their final owner on arrival, while root is still writing next to them.
+/// Manages the staging folder that receives an instance's data on the target node of a move. Only root can enter the staging
+/// folder's parent. This is necessary because each file gets its final owner as soon as it arrives, while root is still writing
+/// other files into the same folder.
 /// </summary>
 internal static class CopiedHome
 {
@@ -25,7 +26,7 @@ internal static class CopiedHome
             DurableFile.CreateFolder(folder);
         }
 
-        // Migrate a transfer that a version 0.2 daemon started at the old path.
+        // A version 0.2 daemon may have started this transfer in a different folder. Move the data to the current location.
         if (Directory.Exists(legacyPath) && !Directory.Exists(copy))
         {
             CopyStore.Rename(legacyPath, copy);
@@ -43,7 +44,10 @@ internal static class CopiedHome
         return copy;
     }
 
-    /// <summary>Returns the staged folder that becomes the instance's data folder under this assignment, or null.</summary>
+    /// <summary>
+    /// Returns the staging folder whose copied data becomes the instance's data folder under this assignment. Returns null if
+    /// there is no such folder.
+    /// </summary>
     public static string? Find(AgentPaths paths, Assignment assignment) =>
         assignment.HomeJob == 0 || assignment.HomeFrom > 0
             ? null
@@ -55,8 +59,8 @@ internal static class CopiedHome
             }.FirstOrDefault(Directory.Exists);
 
     /// <summary>
-    /// Returns the backup snapshots of the data folder that contains the given path. In a snapshot, files that have not changed
-    /// for a long time are hard links to the originals.
+    /// Returns the snapshot folders that backups have created for the data folder that contains the given path. In these
+    /// snapshots, files that have not changed for a long time are hard links to the original files.
     /// </summary>
     public static IEnumerable<string> BackupSnapshotsOf(string folder)
     {

@@ -91,7 +91,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         return [.. folders.SelectMany(folder => Read(folder, mounts))];
     }
 
-    /// <summary>Whether a new scan would still return this record.</summary>
+    /// <summary>Whether the folder on disk still matches the given record from an earlier scan.</summary>
     public bool IsUnchanged(DataCopy copy) => Read(copy.Folder, MountTable.Read()).Contains(copy);
 
     /// <summary>
@@ -100,7 +100,8 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     /// <param name="cancel">Cancels the measurement. The record is then returned unchanged.</param>
     public async Task<DataCopy> MeasureAsync(DataCopy copy, long nowMs, CancellationToken cancel)
     {
-        // The size of a history snapshot would mislead, because it shares its blocks with the others.
+        // Snapshots in a standby's history are not measured. They share disk blocks with each other, so the size of one snapshot
+        // would be misleading.
         if (copy.Role == CopyRole.History)
         {
             return copy;

@@ -11,7 +11,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
     /// <summary>Folders whose cleanup failure was already logged, so that each failure is logged only once.</summary>
     private HashSet<string> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>The time since which this node has been running with no jump in the cluster's clock.</summary>
+    /// <summary>The start of the period during which this node has been running without a jump in the cluster's clock.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
 
     /// <summary>Returns warnings for data folders that are no longer in use but may contain an instance's last writes.</summary>
@@ -54,7 +54,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         var messages = new List<string>();
         var failed = new HashSet<string>(StringComparer.Ordinal);
 
-        // Deletions can take long, so they come last.
+        // Deletions run after all other actions, because they can take a long time.
         foreach (var decision in decisions.OrderBy(decision => decision.Action == RetentionAction.Delete))
         {
             try
@@ -112,7 +112,8 @@ internal sealed class CopyRetention(CopyCatalog catalog)
 
         if (action == RetentionAction.Delete)
         {
-            // History expires with every round, which would fill the log.
+            // Deletions of old standby snapshots are not logged. A snapshot expires after every standby sync, so the messages
+            // would fill the log.
             return Delete(copy) && copy.Role != CopyRole.History ? $"Deleted {PathOf(copy)}, which is no longer needed" : null;
         }
 

@@ -37,7 +37,7 @@ internal static class CopyStore
     /// </summary>
     public static void Delete(string folder) => DirectoryTree.Delete(folder);
 
-    /// <summary>Renames a folder to the first free name that consists of the prefix and a number.</summary>
+    /// <summary>Renames a folder to the prefix followed by a number, using the first such name that does not exist yet.</summary>
     /// <returns>The new path.</returns>
     public static string RenameToFree(string folder, string prefix)
     {
@@ -80,12 +80,12 @@ internal static class CopyStore
         }
     }
 
-    /// <summary>Changes the retention of a retired folder.</summary>
+    /// <summary>Changes how long a data folder that is no longer in use is retained.</summary>
     public static void SetTerms(string folder, RetentionTerms terms) => WriteTerms(folder, folder, terms);
 
     /// <summary>
-    /// Makes a folder the data folder of an instance. The old marker file in the folder is deleted, because it may date from
-    /// before the component was purged.
+    /// Moves a folder into place as the data folder of an instance. Any marker file in the folder is deleted, because the marker
+    /// may date from before the component's data was purged.
     /// </summary>
     public static void Adopt(Action move, string home)
     {

@@ -6,19 +6,21 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Applies an operator's decision about an instance whose data is missing. The marker file is written last, and the instance
-/// cannot start until that file exists.
+/// Applies an operator's decision about an instance whose data is missing. The marker file that identifies the data folder is
+/// written last, and the instance cannot start until this file exists.
 /// </summary>
 internal sealed partial class HomeFolders
 {
     /// <summary>
-    /// EXDEV: a rename across disks, or across mounts of the same disk. systemd gives the daemon a separate mount of the data
-    /// folder.
+    /// The errno value EXDEV, for a rename between two mounts. This error can occur even on a single disk, because systemd gives
+    /// the daemon a separate mount of the data folder.
     /// </summary>
     private const int CrossDeviceError = 18;
 
     /// <summary>Creates an empty data folder for the instance.</summary>
-    /// <returns>The folder to which existing files without a marker were moved, or null if there were none.</returns>
+    /// <returns>
+    /// If the data folder contained files but no marker file, the folder to which these files were moved. Otherwise null.
+    /// </returns>
     /// <exception cref="IOException">The instance's data is not missing, or the folder cannot be created.</exception>
     public string? ResetToEmpty(Assignment assignment)
     {
@@ -31,7 +33,9 @@ internal sealed partial class HomeFolders
     /// <summary>Moves a local folder into place as the instance's data folder.</summary>
     /// <param name="from">Absolute path. May be the data folder itself if only its marker file is missing.</param>
     /// <param name="isHome">Whether an instance's data belongs on this node.</param>
-    /// <param name="marker">The folder's marker from <see cref="MarkerOf"/>, which records the age of the data.</param>
+    /// <param name="marker">
+    /// The folder's marker file, as returned by <see cref="MarkerOf"/>. The marker file records how old the data is.
+    /// </param>
     /// <exception cref="IOException">The instance's data is not missing, the folder cannot be adopted, or a disk operation
     /// failed.</exception>
     public void Adopt(Assignment assignment, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
@@ -51,7 +55,8 @@ internal sealed partial class HomeFolders
         // The data may come from another machine with different user ids.
         OwnershipMapper.Remap(home, assignment);
 
-        // The data may come from a backup that was taken while writes were frozen.
+        // The data may come from a backup that was taken while writes were frozen, so the 'thaw' hook must run before the
+        // instance accepts writes.
         new PendingThaws(paths).Write(assignment.Instance);
         HomeMarker.ForRestoredCopy(clusterId, assignment, clock.GetUtcNow(), marker).Write(home);
         Ensure(assignment with { HomeMade = true });
@@ -82,8 +87,8 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Returns the folder's marker file if it belongs to this instance, and otherwise null. A marker from another instance or
-    /// cluster cannot tell which users were removed from this instance.
+    /// Returns the folder's marker file if it belongs to this instance, and otherwise null. A marker file from another instance
+    /// or cluster is useless here, because it does not record which users were removed from this instance.
     /// </summary>
     public HomeMarker? MarkerOf(Assignment assignment, string folder) =>
         HomeMarker.TryRead(folder) is { } marker

@@ -28,8 +28,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     private HomeList _homes = HomeList.NotScanned;
 
     /// <summary>Ensures that the instance's folder exists and belongs to the instance.</summary>
-    /// <returns>A warning about data that was already there, or null.</returns>
-    /// <exception cref="DataLostException">The home was created earlier, but its marker is missing.</exception>
+    /// <returns>A warning if the folder already contained data, and otherwise null.</returns>
+    /// <exception cref="DataLostException">
+    /// The instance's data folder was created earlier, but its marker file is now missing.
+    /// </exception>
     /// <exception cref="IOException">The folder cannot be created, or belongs to another cluster.</exception>
     public string? Ensure(Assignment assignment)
     {
@@ -42,8 +44,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         var isNew = !Directory.Exists(folder) && CopiedHome.Find(paths, assignment) is null;
         var retired = assignment.Spec.KeepsData ? EnsureHome(assignment, folder) : null;
 
-        // The Unix account is looked up after the data folder is created, so that the instance can still be moved to another node
-        // if the account is missing on this node.
+        // Looks up the component's Unix account only after creating the data folder. If the account is missing on this node, the
+        // instance then still has a data folder and can be moved to another node.
         var account = assignment.Spec is { User: { } user, Image: null } ? UserAccount.Find(user) : null;
         if (account is not null)
         {
@@ -102,8 +104,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>Creates a part's folder and sets its owner.</summary>
-    /// <param name="isExclusive">False for a named folder, which other parts may write to as different users. The owner of such a
-    /// folder is set only at creation.</param>
+    /// <param name="isExclusive">
+    /// False for a named folder that several parts share, possibly as different Unix users. The owner of a shared folder is set
+    /// only when the folder is created.
+    /// </param>
     private static void EnsurePartFolder(string root, string folder, UserAccount? account, bool isExclusive)
     {
         var parent = Path.GetDirectoryName(folder)!;
@@ -170,8 +174,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // Folders are being moved, or the disk is failing. The previous list is kept until the next scan, so that no data is
-            // reported as missing.
+            // The scan failed because folders are being moved or the disk is failing. Keep the previous list of data folders
+            // until the next scan, so that no data is wrongly reported as missing.
         }
 
         return _homes;
@@ -234,7 +238,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>Deletes the scratch folder of an instance that is no longer assigned to this node.</summary>
-    /// <returns>The path of the remaining home, or null if there is none.</returns>
+    /// <returns>The path of the instance's persistent data folder, which is not deleted. Null if there is none.</returns>
     public string? CleanUp(InstanceId instance)
     {
         if (Directory.Exists(paths.Scratch(instance)))
@@ -310,8 +314,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if ((assignment.HomeMade || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
-            // The folder is older than expected. This is not reported as data loss, which would trigger an automatic failover to
-            // the standby. A separately mounted data disk may be newer than the node's own disk.
+            // The data folder is a separately mounted disk, and its data is older than the assignment expects. Report an I/O
+            // error instead of data loss, because data loss would trigger an automatic failover to the standby. The mounted disk
+            // may hold newer data than the node's own disk.
             if (marker?.Generation < assignment.HomeFrom && FileStat.FromPath(folder) is { IsMountPoint: true })
             {
                 throw new IOException(lost);
@@ -355,14 +360,16 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
-        // Ignores a stale staging folder. Such a folder can reappear when the disk is restored from an older image, after an
-        // operator has already chosen which data the instance uses.
+        // Ignores the staging folder if the data folder already holds the data from this job or a later one. An outdated staging
+        // folder can reappear when the disk is restored from an older image. It must not replace data that an operator has chosen
+        // since.
         if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= assignment.HomeJob)
         {
             return null;
         }
 
-        // The data may have been copied between the 'freeze' and 'thaw' hooks.
+        // The data may have been copied while the instance's writes were frozen, so the 'thaw' hook must run before the instance
+        // accepts writes.
         new PendingThaws(paths).Write(assignment.Instance);
         var marker = HomeMarker.Read(copied);
         var isOld =

@@ -9,8 +9,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The marker file that identifies which instance a data folder belongs to. The file is stored inside the folder, so it is
-/// missing if a disk is not mounted or the folder was emptied.
+/// The marker file that identifies which instance a data folder belongs to. The file is stored inside the data folder. A missing
+/// marker file therefore reveals that a disk is not mounted or that the folder was emptied.
 /// </summary>
 /// <param name="Generation">Generation of the assignment under which the folder was created.</param>
 /// <param name="Job">Id of the job that moved the data to this node, or 0. A folder with a lower job id contains older
@@ -29,22 +29,23 @@ internal sealed partial record HomeMarker(
     public const string FileName = ".pryvd-home";
 
     /// <summary>
-    /// Placeholder generation for a data folder that is filled before the instance is assigned. The value is the highest
-    /// possible, so the folder counts as newer than any purge of the component. The first assignment replaces the value.
+    /// Placeholder generation for a data folder that receives its data before the instance is assigned. The value is the highest
+    /// possible, so that an earlier purge of the component never deletes the folder. The first assignment replaces the
+    /// placeholder with the real generation.
     /// </summary>
     public const long NoAssignmentYet = long.MaxValue;
 
     private const int MaxBytes = 4_096;
 
     /// <summary>
-    /// The folder's owner before the 'user' key was added to the component file. Null if the key is not set or has always been
-    /// set.
+    /// The owner that the folder had before the 'user' key was added to the component file. Null if the component file has no
+    /// 'user' key, or has had one from the beginning.
     /// </summary>
     public Owner? Before { get; init; }
 
     /// <summary>
-    /// Whether the files in the folder are also owned by the component's Unix user. Versions up to 0.3 changed only the owner of
-    /// the folder.
+    /// Whether the component's Unix user owns the files in the folder, and not only the folder itself. pryvd 0.3 and earlier
+    /// changed only the owner of the folder.
     /// </summary>
     public bool IsGiven { get; init; }
 
@@ -55,14 +56,15 @@ internal sealed partial record HomeMarker(
     public string? FilledBy { get; init; }
 
     /// <summary>
-    /// Whether the instance was restarted on another node without this data. If so, its last writes may exist only in this
-    /// folder.
+    /// Whether the instance was restarted on another node without the data in this folder. If so, the instance's last writes may
+    /// exist only in this folder.
     /// </summary>
     public bool IsLeft { get; init; }
 
     /// <summary>
-    /// The data of users who were removed up to this log position has been deleted from this folder. Compare with
-    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>. Empty if unknown, as in markers written by version 0.3.
+    /// The log position up to which user removals have been applied to this folder. The folder holds no data of users who were
+    /// removed at or before this position (see <see cref="Model.Users.UserTombstone.RemovedAt"/>). Empty if unknown, as in marker
+    /// files written by version 0.3.
     /// </summary>
     public string Left
     {
@@ -83,8 +85,9 @@ internal sealed partial record HomeMarker(
     public string? Released { get; init; }
 
     /// <summary>
-    /// A log position used to detect reused user names. If a user was created at or before this position (see
-    /// <see cref="Model.Users.User.CreatedAt"/>), the data under that name in this folder belongs to that user. Empty if unknown.
+    /// A log position used to detect that a removed user's name was given to a new user. Data that this folder stores under a
+    /// user's name belongs to that user if the user was created at or before this position (see
+    /// <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
     /// </summary>
     public string Given
     {
@@ -96,8 +99,8 @@ internal sealed partial record HomeMarker(
     public DateTimeOffset? ReplacedAt { get; init; }
 
     /// <summary>
-    /// A timestamp that identifies the data set. The value is preserved when the data is copied or moved, and changes when an
-    /// operator replaces the data.
+    /// A timestamp that serves as the id of the instance's data. The value stays the same when the data is copied or moved, and
+    /// changes when an operator replaces the data.
     /// </summary>
     [JsonIgnore]
     public DateTimeOffset Lineage => ReplacedAt ?? MadeAt;
@@ -133,7 +136,8 @@ internal sealed partial record HomeMarker(
 
         try
         {
-            // Read defensively, because the instance can replace the marker with any kind of file.
+            // Does not assume that the marker is a normal file, because the instance's programs can replace it with any kind of
+            // file.
             return
                 RegularFile.Read(path, MaxBytes) is { } content
                 && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
@@ -164,8 +168,8 @@ internal sealed partial record HomeMarker(
         new(clusterId, assignment.Instance.ToString(), assignment.Generation, now, assignment.HomeJob);
 
     /// <summary>
-    /// Creates the marker for restored data. The marker preserves the age of the data and the record of which removed users were
-    /// already deleted.
+    /// Creates the marker file for a data folder that was restored from a copy. The new marker keeps two facts from the copy's
+    /// marker: how old the data is, and which removed users have already been deleted from it.
     /// </summary>
     /// <param name="copied">The marker found in the restored data, or null.</param>
     public static HomeMarker ForRestoredCopy(string clusterId, Assignment assignment, DateTimeOffset now, HomeMarker? copied) =>

@@ -3,9 +3,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Makes the component's user the owner of a program's folder and its contents. Only root can enter the folder during the change,
-/// and the folder itself is changed last. If the node crashes in between, root still owns the folder and the next start repeats
-/// the change.
+/// Makes the component's Unix user the owner of a program's folder and its contents. Only root can enter the folder during the
+/// change, and the owner of the folder itself is changed last. If the node crashes partway through, root still owns the folder,
+/// so the next start repeats the change.
 /// </summary>
 internal static class HomeOwnership
 {
@@ -14,7 +14,7 @@ internal static class HomeOwnership
     /// <summary>Fixes the ownership before a start, while the instance is not running.</summary>
     /// <param name="folder">An existing folder.</param>
     /// <param name="account">Null if the component names no user, in which case the original owners are restored.</param>
-    /// <param name="marker">Null if the folder is not a home.</param>
+    /// <param name="marker">The folder's marker file, or null if the folder is not an instance's persistent data folder.</param>
     /// <exception cref="IOException">An owner could not be changed.</exception>
     public static void Ensure(string folder, UserAccount? account, HomeMarker? marker)
     {

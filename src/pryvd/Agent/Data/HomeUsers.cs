@@ -3,11 +3,12 @@ using Pryvd.Model.Users;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Determines which removed users may still have data in an instance's data folder. Compares the folder's marker file with the
-/// cluster's removal records. In restored data, the marker dates from the time of the copy.
+/// Determines which removed users may still have data in an instance's data folder. To do so, compares the folder's marker file
+/// with the cluster's records of removed users. If the data was restored from a copy, the marker file describes the data as it
+/// was when the copy was made.
 /// </summary>
 /// <param name="Removed">Users removed from the instance since <see cref="HomeMarker.Left"/>, oldest first.</param>
-/// <param name="Find">Looks up the current user with a given name key.</param>
+/// <param name="Find">Looks up an existing user by the lookup key of the user's name.</param>
 /// <param name="HasCopy">Whether the instance stores a read-only copy of a user's data.</param>
 internal sealed record HomeUsers(
     HomeMarker Marker,
@@ -21,7 +22,8 @@ internal sealed record HomeUsers(
     {
         get
         {
-            // A marker without a log position is either new or was written before the field existed.
+            // The marker file has no log position if the folder is new or if an older pryvd version wrote the file. In that case,
+            // use the folder's creation time to skip users who were removed before the folder existed.
             var createdMs = Marker.Left.Length > 0 ? 0 : Marker.MadeAt.ToUnixTimeMilliseconds();
             return
             [
@@ -48,8 +50,8 @@ internal sealed record HomeUsers(
         Find(removed.Key) is { } current && IsHere(current, removed) && WasCreatedLater(current, removed);
 
     /// <summary>
-    /// Builds a removal record for a removed user whose name the cluster no longer stores. The name comes from the component
-    /// instead.
+    /// Builds a removal record for a removed user whose name the cluster no longer stores. The name is taken from the component's
+    /// own list of users.
     /// </summary>
     /// <param name="unnamed">The record that represents all removed users whose names were discarded.</param>
     /// <param name="key">The lookup key of the name.</param>
@@ -62,7 +64,9 @@ internal sealed record HomeUsers(
         };
 
     /// <summary>Returns the updated marker after the data of removed users was deleted.</summary>
-    /// <param name="until">Log position up to which removals have been applied. The recorded position never decreases.</param>
+    /// <param name="until">
+    /// Log position up to which the data of removed users has been deleted. The position in the marker file never decreases.
+    /// </param>
     /// <param name="servedUntil">See <see cref="MarkerAfterServing"/>.</param>
     public HomeMarker MarkerAfterCleanup(string until, string servedUntil) =>
         MarkerAfterServing(servedUntil) with
@@ -72,10 +76,13 @@ internal sealed record HomeUsers(
         };
 
     /// <summary>
-    /// Returns the marker to write once the instance serves requests, even if data of removed users remains. From then on, new
-    /// data under a user name belongs to the current user with that name.
+    /// Returns the marker file content to write when the instance starts serving requests, even if data of removed users remains.
+    /// From then on, new data under a user name belongs to the existing user with that name, not to a removed user.
     /// </summary>
-    /// <param name="servedUntil">Users created after this log position may find another user's data under their name.</param>
+    /// <param name="servedUntil">
+    /// The log position up to which users are known to own the data under their names. A user who is created later may find a
+    /// removed user's data under the same name.
+    /// </param>
     public HomeMarker MarkerAfterServing(string servedUntil) =>
         Marker with
         {

@@ -6,10 +6,10 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Records the file owners in an instance's folder before ownership is changed to the component's Unix user. The owners are
-/// restored if the 'user' key is later removed, which matters for programs that start as root and then switch users. The list is
-/// stored next to the folder, where the instance cannot modify it. Entries are NUL-terminated "USER GROUP PATH": first the folder
-/// itself, then each file with a different owner.
+/// Records who owns the files in an instance's folder, before pryvd makes the component's Unix user their owner. If the 'user'
+/// key is later removed from the component file, the recorded owners are restored. This matters for programs that start as root
+/// and then switch to another user. The list is stored next to the folder, where the instance cannot modify it. Each entry is
+/// "USER GROUP PATH" followed by NUL. The first entry is the folder itself; the others are the files with a different owner.
 /// </summary>
 internal sealed class OriginalOwners(string folder)
 {
@@ -68,11 +68,12 @@ internal sealed class OriginalOwners(string folder)
         DurableFile.Rename(part, _list);
     }
 
-    /// <summary>Deletes the list after the folder was replaced or deleted.</summary>
+    /// <summary>Deletes the list of original owners. Called after the folder was replaced or deleted.</summary>
     public void Discard() => File.Delete(_list);
 
     /// <summary>
-    /// Restores the recorded owners. Files created since then get the folder's owner. Does nothing if there is no list.
+    /// Restores the recorded file owners. Files that were created after the owners were recorded get the same owner as the
+    /// folder. Does nothing if no owners were recorded.
     /// </summary>
     /// <exception cref="IOException">An owner could not be restored. The next call retries.</exception>
     public void Restore()

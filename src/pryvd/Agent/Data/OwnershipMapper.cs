@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Fixes the ownership of data copied from another node. Owners are numeric, and the component's user may have a different id on
-/// this node, in which case the program could not open its data.
+/// Corrects the file owners in data that was copied from another node. Owners are stored as numeric ids, and the component's Unix
+/// user may have a different id on this node. Without the correction, the program could not open its data.
 /// </summary>
 internal static class OwnershipMapper
 {
@@ -15,8 +15,11 @@ internal static class OwnershipMapper
     public static void RequireUsers(Assignment assignment) =>
         PartsWithUser(assignment).ToList().ForEach(part => UserAccount.Find(part.Spec.User!));
 
-    /// <summary>Changes files owned by a part's user to that user's id on this node. Other files are left unchanged.</summary>
-    /// <param name="home">A copy of the home that is not in use yet.</param>
+    /// <summary>
+    /// Finds the files that a part's Unix user owned on the previous node, and changes their owner to that user's id on this
+    /// node. Other files are left unchanged.
+    /// </summary>
+    /// <param name="home">A copy of the instance's data folder that is not in use yet.</param>
     /// <exception cref="IOException">The user does not exist, or chown failed.</exception>
     public static void Remap(string home, Assignment assignment)
     {
@@ -24,8 +27,8 @@ internal static class OwnershipMapper
         {
             var (folder, account) = (home + AgentPaths.SubfolderOf(part), UserAccount.Find(part.Spec.User!));
 
-            // The folder's owner reveals the user's id on the previous node, because each start sets the owner to the instance's
-            // Unix user.
+            // The folder's current owner is the id that the instance's Unix user had on the previous node. This holds because
+            // pryvd makes that user the folder's owner at every start.
             if (
                 FileStat.FromPath(folder) is { Owner: not 0 } previous
                 && (previous.Owner, previous.Group) != (account.User, account.Group)

@@ -6,8 +6,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// A file that stores retention settings for a data folder that is no longer in use. The file is next to the folder. If the
-/// folder has a marker file, the expiry time is stored in the marker instead, where version 0.4 reads it.
+/// A file that stores the retention settings of a data folder that is no longer in use. The file is stored next to the folder. If
+/// the folder has a marker file, the expiry time is stored in the marker file instead, because version 0.4 reads it from there.
 /// </summary>
 /// <param name="Inode">The folder's inode number, so that the record does not apply to a later folder with the same name.</param>
 internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms)

@@ -9,16 +9,16 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The on-disk standby of one instance, stored as two directory trees that are updated alternately. Each sync updates the older
-/// tree and then marks it as complete, so a crash during a sync leaves the other tree usable. A third tree may hold a snapshot
-/// from before the last update. Only root can enter the folder.
+/// The on-disk standby of one instance. The standby consists of two directory trees that are updated alternately. Each sync
+/// updates the older tree and then marks it as complete, so a crash during a sync leaves the other tree usable. A third tree may
+/// hold a snapshot from before the last component update. Only root can enter the standby's folder.
 /// </summary>
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)
 {
     private const int MaxStateFileBytes = 4_096;
 
-    /// <summary>Placeholder in the state file that matches no directory tree.</summary>
+    /// <summary>The value in the standby's state file that means "no directory tree".</summary>
     private const string NoTree = "none";
 
     private static readonly string[] _trees = ["a", "b", "c"];
@@ -37,7 +37,8 @@ internal sealed partial record StandbyFolder(string Path)
     public CompleteCopy? Complete => Noted is { } recorded && Directory.Exists(TreeOf(recorded.Tree)) ? recorded : null;
 
     /// <summary>
-    /// The snapshot from before the last update, or null. This snapshot is retained after a failover to the standby.
+    /// The standby's snapshot from before the last component update, or null. This snapshot is retained even after a failover to
+    /// the standby.
     /// </summary>
     public PreUpdateCopy? Kept => Noted?.Kept is { } preUpdate && Directory.Exists(TreeOf(preUpdate.Tree)) ? preUpdate : null;
 
@@ -80,12 +81,15 @@ internal sealed partial record StandbyFolder(string Path)
     public string FilesOf(string name) => $"{Path}/{name}.files";
 
     /// <summary>
-    /// Path of the list of files that unfinished syncs have modified in the given directory tree. The tree's main file list is
-    /// not reliable for these files.
+    /// Path of a file that lists which files in the given directory tree were modified by unfinished standby syncs. For these
+    /// files, the tree's main file list may be wrong.
     /// </summary>
     public string TouchedOf(string name) => $"{Path}/{name}.touched";
 
-    /// <summary>Path of the manifest that describes the files of a tree and the hashes of their blocks.</summary>
+    /// <summary>
+    /// Path of the manifest for one of the standby's directory trees. The manifest lists the tree's files and the hashes of their
+    /// blocks.
+    /// </summary>
     public string ManifestOf(string name) => $"{Work}/{name}.manifest";
 
     /// <summary>The directory tree that the next standby sync updates.</summary>
@@ -99,8 +103,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Records on disk that a standby sync is about to modify a directory tree. After a machine crash, copied data may be lost,
-    /// so the next sync compares the entire tree.
+    /// Records on disk that a standby sync is about to modify a directory tree. If the machine crashes during the sync, recently
+    /// copied data may be lost. This record then makes the next sync compare the entire tree.
     /// </summary>
     /// <returns>True if an earlier sync changed the tree and did not finish.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
@@ -112,7 +116,8 @@ internal sealed partial record StandbyFolder(string Path)
             File.Delete(TouchedOf(tree));
         }
 
-        // Delete the unused directory tree that remains after a pre-update snapshot is released.
+        // Deletes the extra directory tree that is left over when the snapshot from before a component update is no longer
+        // needed.
         foreach (var spare in _trees.Where(name => name != tree && name != Complete?.Tree && name != Kept?.Tree))
         {
             File.Delete(FilesOf(spare));
@@ -153,8 +158,8 @@ internal sealed partial record StandbyFolder(string Path)
         File.SetUnixFileMode(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(Work);
 
-        // After a failover, the state file refers to a directory tree that no longer exists. Clear the reference, so that a new
-        // tree with the same name does not count as complete.
+        // After a failover, the standby's state file still names a directory tree that no longer exists. Clear that name.
+        // Otherwise a new, incomplete tree with the same name would be treated as complete.
         lock (_gate)
         {
             if (Complete is null && Noted is { Tree: not NoTree } stale)
@@ -180,10 +185,12 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Preserves the latest complete snapshot as the pre-update snapshot.</summary>
+    /// <summary>Keeps the standby's latest complete snapshot as a record of the data from before a component update.</summary>
     /// <param name="version">The component version that is about to be deployed.</param>
-    /// <param name="hasRun">Whether the previous version ran successfully. If false, an existing pre-update snapshot is retained
-    /// instead.</param>
+    /// <param name="hasRun">
+    /// Whether the previous component version ran successfully. If false, and a snapshot from before an earlier update exists,
+    /// that snapshot is kept instead.
+    /// </param>
     public void KeepPreUpdateCopy(long version, bool hasRun)
     {
         lock (_gate)
@@ -207,8 +214,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Returns the path of the pre-update snapshot with the given timestamp, or null. A snapshot with a different timestamp
-    /// belongs to another update.
+    /// Returns the path of the snapshot from before a component update, if the snapshot has the given timestamp. Otherwise
+    /// returns null, because a snapshot with a different timestamp belongs to another update.
     /// </summary>
     public string? PreUpdateTreeOf(long snapshotTimeMs) =>
         Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
@@ -246,8 +253,8 @@ internal sealed partial record StandbyFolder(string Path)
     public string? TakenBy(long job) => Complete is { } complete && complete.Job == job ? TreeOf(complete.Tree) : null;
 
     /// <summary>
-    /// Moves the standby's older directory tree elsewhere, as a starting point for copying the instance's data. The next standby
-    /// sync recreates the tree.
+    /// Moves the older of the standby's two directory trees to another path, where it serves as the starting point for copying
+    /// the instance's data. The next standby sync creates the tree again.
     /// </summary>
     /// <param name="to">Destination of the tree.</param>
     /// <param name="files">Destination of the tree's file list.</param>
@@ -267,8 +274,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Moves the standby's older directory tree aside if an operator has since replaced the instance's data. The tree may be the
-    /// only copy of the replaced data, and the next sync would overwrite it.
+    /// Moves the older of the standby's two directory trees aside if it holds data that an operator has since replaced. The tree
+    /// may be the only remaining copy of that data, and the next standby sync would overwrite it.
     /// </summary>
     /// <param name="until">When the preserved tree expires.</param>
     /// <param name="hasSpace">Whether the disk has space for another copy of a folder.</param>
@@ -287,8 +294,8 @@ internal sealed partial record StandbyFolder(string Path)
             return null;
         }
 
-        // Completes an interrupted rename. If the directory tree already has an expiry time, the daemon exited while moving the
-        // tree aside.
+        // If the directory tree already has an expiry time, the daemon exited while it was moving the tree aside. In that case,
+        // skip the following checks and complete the move.
         if (
             replaced.KeptUntil is null
             && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree)))
@@ -303,8 +310,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Releases the snapshot that an unsuccessful job had reserved. The job may have changed file owners, so the next sync into
-    /// this directory tree compares all files.
+    /// Cancels the reservation of a snapshot after the job that reserved it did not succeed. The job may have changed file owners
+    /// in the snapshot, so the next standby sync into this directory tree compares all files.
     /// </summary>
     public void Release()
     {
@@ -332,8 +339,10 @@ internal sealed partial record StandbyFolder(string Path)
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
 /// <param name="HeldMs">How long the instance was frozen for the snapshot.</param>
 /// <param name="Job">Id of the job that is turning this snapshot into the instance's data folder, or 0.</param>
-/// <param name="Kept">The snapshot from before the last update, which standby syncs do not change. Both snapshots may use the
-/// same directory tree.</param>
+/// <param name="Kept">
+/// The snapshot from before the last component update. Standby syncs do not modify it. It may use the same directory tree as the
+/// latest complete snapshot.
+/// </param>
 internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long Job = 0, PreUpdateCopy? Kept = null)
 {
     /// <summary>

@@ -41,8 +41,9 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
     }
 
     /// <summary>
-    /// Makes this user the owner of the folder. Contents are changed first, so that the user cannot enter the folder and modify
-    /// them while root works there. Links are changed themselves and not followed.
+    /// Makes this user the owner of the folder. The folder's contents are changed before the folder itself, so that the user
+    /// cannot enter the folder and tamper with files while root is still changing them. Symbolic links are not followed; the
+    /// owner of the link itself is changed.
     /// </summary>
     public void Chown(string folder, bool recursive)
     {

@@ -8,8 +8,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Asks the guard to isolate the programs of a clone. They are recognized by their environment, so that no check, hook or
-/// <c>exec</c> session can be overlooked.
+/// Asks the guard process to isolate the programs of a cloned component from the network. These programs are recognized by an
+/// environment variable, so that health checks, hooks and <c>exec</c> sessions are always isolated too.
 /// </summary>
 internal sealed class CloneIsolation(AgentPaths paths)
 {
@@ -18,7 +18,8 @@ internal sealed class CloneIsolation(AgentPaths paths)
     private const int FirewallTimeoutMs = 10_000;
 
     /// <summary>
-    /// An internal network of an engine has no route to the outside, but its containers can still reach the node.
+    /// Firewall rules that block traffic from the container networks of isolated clones. A container engine's internal network
+    /// has no route to the outside, but without these rules its containers could still reach the node itself.
     /// </summary>
     private const string FirewallRules = $$"""
         add table {{Table}}
@@ -34,7 +35,9 @@ internal sealed class CloneIsolation(AgentPaths paths)
     public static bool AppliesTo(IReadOnlyDictionary<string, string> environment) =>
         environment.ContainsKey(InstanceVariables.Isolated);
 
-    /// <exception cref="DriverException">The guard would ignore the request to isolate.</exception>
+    /// <exception cref="DriverException">
+    /// The guard process is too old and would ignore the request to isolate the clone.
+    /// </exception>
     public static void RequireSupport(long guardVersion)
     {
         if (guardVersion < GuardFrames.WithIsolation)
@@ -46,7 +49,9 @@ internal sealed class CloneIsolation(AgentPaths paths)
         }
     }
 
-    /// <summary>Closes the node to the container networks of all isolated clones.</summary>
+    /// <summary>
+    /// Installs firewall rules that keep the containers of all isolated clones from reaching this node or other networks.
+    /// </summary>
     /// <exception cref="DriverException">The firewall rules could not be installed.</exception>
     public static async Task CloseNodeAsync(IDriver driver, CancellationToken cancel)
     {

@@ -2,7 +2,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>A short-lived command that runs in the same way as instances.</summary>
+/// <summary>
+/// A request to run a short-lived command. The process driver starts the command in the same way as it starts instances.
+/// </summary>
 /// <param name="Command">Absolute path of the executable, followed by its arguments.</param>
 /// <param name="Environment">The complete environment.</param>
 /// <param name="User">Null for the daemon's user.</param>

@@ -7,8 +7,9 @@ using Pryvd.Guard.Containers;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Runs commands in containers from the daemon, as a fallback while the guard is an older version. An old guard would run such
-/// commands with full host privileges or without a terminal.
+/// Runs commands in containers directly from the daemon instead of through the guard process. This fallback is used while an
+/// older version of the guard is running. An old guard would run these commands with full privileges on the host, or without a
+/// terminal.
 /// </summary>
 internal sealed class DirectContainerCommands
 {

@@ -5,7 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Translates a container's extra settings into the engine's API format, so that the guard does not need to know them.
+/// Translates a container's extra settings into the container engine's API format. The guard process can then pass the settings
+/// on without understanding them.
 /// </summary>
 internal static class EngineSettings
 {

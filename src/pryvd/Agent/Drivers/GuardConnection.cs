@@ -9,8 +9,8 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// One connection to a guard. The connection carries concurrent calls, which are answered in any order, and process exit
-/// notifications. When the connection is lost, all pending calls fail and the connection is not reopened.
+/// One connection to the guard process. The connection carries concurrent calls, whose replies may arrive in any order, and
+/// notifications of process exits. When the connection is lost, all pending calls fail and the connection is not reopened.
 /// </summary>
 internal sealed class GuardConnection : IAsyncDisposable
 {
@@ -39,7 +39,7 @@ internal sealed class GuardConnection : IAsyncDisposable
     /// <summary>The guard's protocol version (its <see cref="GuardFrames.Version"/>).</summary>
     public uint Version { get; private set; }
 
-    /// <summary>The release of the guard's executable.</summary>
+    /// <summary>The pryvd version of the guard's executable.</summary>
     public string Release { get; private set; } = "";
 
     /// <summary>
@@ -194,7 +194,7 @@ internal sealed class GuardConnection : IAsyncDisposable
             // The connection is lost. Pending calls are failed below.
         }
 
-        // Set before callers are notified, so that a retry opens a new connection.
+        // Marks the connection as lost before failing the pending calls, so that a caller that retries opens a new connection.
         _isLost = true;
         _ends.Writer.Complete();
         await _stream.DisposeAsync();

@@ -8,8 +8,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Runs instances through the guard of this node's data folder, as the guard's children or as systemd units. Starts a guard if
-/// none responds.
+/// Runs instances through this node's guard process, either as child processes of the guard or as systemd units. Each pryvd data
+/// folder has its own guard. Starts the guard if it does not respond.
 /// </summary>
 public sealed class GuardDriver : IDriver, IAsyncDisposable
 {
@@ -47,8 +47,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>
-    /// The guard's release if it differs from this daemon's release, as happens after an upgrade or downgrade. Null if the
-    /// releases match or the guard's release is unknown.
+    /// The guard's pryvd version if it differs from this daemon's version, as happens after an upgrade or downgrade. Null if the
+    /// versions match or the guard's version is unknown.
     /// </summary>
     public string? OtherRelease => _release == GuardProcess.Release ? null : _release;
 
@@ -342,8 +342,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>
-    /// Until 0.6: returns a description of a requested feature that a version 0.3 guard does not support, or null. Such a guard
-    /// would misread terminal output and run out of memory.
+    /// Until 0.6: if the request uses a feature that a version 0.3 guard does not support, returns a description of the feature.
+    /// Otherwise returns null. Given such a request, a 0.3 guard would misread terminal output and run out of memory.
     /// </summary>
     private static string? FindUnsupportedFeature(StartRequest request)
     {
@@ -498,12 +498,13 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            // The failure can be ignored. The command has ended with the connection or will end at its timeout, or the guard is
-            // too old to support this request.
+            // The failure can be ignored. If the connection was lost, the command has already ended or will end at its timeout.
+            // Otherwise, the guard is too old to support this request.
         }
     }
 
-    // Two watchers and a caller may connect at the same time. The lock ensures that only one starts the guard.
+    // Several threads may connect to the guard at the same time. The lock ensures that only one of them starts a new guard
+    // process.
     private async Task<GuardConnection> OpenAsync(CancellationToken ct)
     {
         await _opening.WaitAsync(ct);
@@ -517,7 +518,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    // Waits for a guard that systemd manages. A guard started by this daemon would be stopped with the daemon's unit.
+    // Connects to the guard process, and waits for it if systemd manages it. The daemon must not start the guard itself in that
+    // case, because systemd would stop the guard together with the daemon's unit.
     private async Task<GuardConnection?> FindAsync(CancellationToken ct)
     {
         for (var waited = TimeSpan.Zero; ; waited += SupervisorPollInterval)

@@ -9,7 +9,9 @@ namespace Pryvd.Agent.Drivers;
 /// Starts the guard as a detached process, so that it outlives the daemon and the terminal. If systemd runs the guard as a unit,
 /// the daemon connects to that guard and never starts its own.
 /// </summary>
-/// <param name="pryvdCommand">The command line that runs pryvd: a path, and any arguments before the verb.</param>
+/// <param name="pryvdCommand">
+/// The command line that runs pryvd: the path of the executable, and any arguments that precede the subcommand.
+/// </param>
 internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string dataDir)
 {
     private const int StartTimeoutMs = 15_000;
@@ -26,8 +28,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     ];
 
     /// <summary>
-    /// The folder into which the systemd units bind-mount the executable. Each unit continues to see the file that it started
-    /// with, so the guard's executable may be outdated.
+    /// The folder into which pryvd's systemd units bind-mount the pryvd executable. A running unit keeps seeing the file that it
+    /// was started with. After an upgrade, the guard process may therefore still see the old executable.
     /// </summary>
     private const string MountedFolder = "/run/pryvd/program/";
 

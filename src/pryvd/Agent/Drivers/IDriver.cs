@@ -41,19 +41,20 @@ public interface IDriver
     Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct);
 
     /// <summary>
-    /// Updates the stop policy that the driver applies when it stops the process without a request from the agent.
+    /// Updates the stop policy of a running process. The driver uses this policy when it stops the process on its own, without a
+    /// request from the agent.
     /// </summary>
     Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct);
 
     /// <summary>
-    /// Runs a short command in the same way as instances and waits for it to exit. Cancellation kills the command. Returns null
-    /// if the driver has not been started yet or is older than this daemon.
+    /// Runs a short command and waits for it to exit. The command is started in the same way as an instance. Cancellation kills
+    /// the command. Returns null if the driver has not been started yet or is an older version than this daemon.
     /// </summary>
     Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct);
 
     /// <summary>
-    /// Freezes all processes of an instance, including its parts. They resume when thawed, when this process exits, or at the
-    /// timeout. Returns null if the driver is too old to support this.
+    /// Freezes all processes of an instance, including its parts. The processes resume when the caller thaws them, when the
+    /// calling process exits, or when the timeout expires. Returns null if the driver is too old to support freezing.
     /// </summary>
     /// <param name="instance">The instance, not one of its parts.</param>
     /// <param name="maxDuration">Maximum duration, counted from when the first process is frozen.</param>
@@ -79,6 +80,8 @@ public sealed class FrozenInstance(Func<Task<FreezeResult>> thaw)
 
 /// <summary>The outcome of freezing an instance.</summary>
 /// <param name="Time">How long the instance was frozen.</param>
-/// <param name="Error">Why the processes resumed early. Null if they stayed frozen, so that the files read in the meantime form
-/// a consistent snapshot.</param>
+/// <param name="Error">
+/// The reason why the processes resumed early, or null if they stayed frozen the whole time. If null, the files that were read
+/// during the freeze form a consistent snapshot.
+/// </param>
 public sealed record FreezeResult(TimeSpan Time, string? Error);

@@ -35,7 +35,7 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
 
     public async Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct)
     {
-        // Only the driver can run a command that has standard input.
+        // A command with standard input can run only through the driver, so such a command activates the driver.
         if (request.Input is not null)
         {
             _needed.TrySetResult();

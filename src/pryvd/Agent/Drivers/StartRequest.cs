@@ -67,7 +67,7 @@ public sealed record StartRequest
 /// <summary>The container-specific part of a start request.</summary>
 /// <param name="Version">Folder of the version on this node.</param>
 /// <param name="Home">The instance's data folder.</param>
-/// <param name="Data">Container paths that are stored in the data folder.</param>
+/// <param name="Data">The paths in the container whose contents are stored in the instance's data folder.</param>
 /// <param name="Files">Folder of the rendered files, mounted at the same path in the container. Null if there are none.</param>
 public sealed record ContainerRequest(string Version, string Home, IReadOnlyList<string> Data, string? Files = null)
 {
@@ -104,7 +104,9 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// <summary>Maps a container path to the corresponding path in the instance's data folder.</summary>
     public string HomePathOf(string target) => Folders.TryGetValue(target, out var name) ? $"/{name}" : PartFolder + target;
 
-    /// <summary>Path of the engine's socket. This and the following properties are set just before the start.</summary>
+    /// <summary>
+    /// Path of the container engine's socket. This property and the properties below it are set just before the container starts.
+    /// </summary>
     public string Engine { get; init; } = "";
 
     /// <summary>Id of the image in the engine.</summary>
@@ -168,7 +170,8 @@ public sealed record DriverInstance(
 )
 {
     /// <summary>
-    /// The stop policy that the driver applies when it stops the process without a request from the agent. Null if unknown.
+    /// The stop policy that the driver uses when it stops the process on its own, without a request from the agent. Null if
+    /// unknown.
     /// </summary>
     public StopPolicy? Stop { get; init; }
 
@@ -179,8 +182,9 @@ public sealed record DriverInstance(
     public string Error { get; init; } = "";
 
     /// <summary>
-    /// The end of the most recent freeze of the process, on CLOCK_BOOTTIME (see <see cref="IDriver.FreezeAsync"/>). During a
-    /// freeze, this is the deadline. 0 if the process was never frozen. A frozen process cannot respond.
+    /// When the most recent freeze of the process ended, on CLOCK_BOOTTIME (see <see cref="IDriver.FreezeAsync"/>). While the
+    /// process is frozen, this is the time at which the freeze ends at the latest. 0 if the process was never frozen. A frozen
+    /// process cannot respond.
     /// </summary>
     public long FrozenUntilBootMs { get; init; }
 
@@ -213,7 +217,7 @@ public enum RunEndCause
     NotStarted,
 }
 
-/// <summary>A driver call failed. The message gives the cause and the remedy.</summary>
+/// <summary>A call to the process driver failed. The exception message states the cause and how to fix it.</summary>
 public sealed class DriverException(string message, Exception? inner = null) : Exception(message, inner)
 {
     /// <summary>Whether the container engine did not respond. The instance itself may still be healthy.</summary>

@@ -40,7 +40,10 @@ internal static class ExecCommandBuilder
             ? OnMachineAsync(context, assignment, request, cancel)
             : InContainerAsync(context, assignment, request, cancel);
 
-    /// <summary>The engine supplies the container's variables, working directory and user.</summary>
+    /// <summary>
+    /// Builds a request to run the command in a container. The container engine supplies the environment variables, the working
+    /// directory and the user.
+    /// </summary>
     public static CommandRequest InContainer((InstanceId Instance, long Run) container, ProgramOrder request) =>
         CreateCommand(CommandOf(request), WithTerminalType(new Dictionary<string, string>(), request), "/", request.User) with
         {
@@ -49,8 +52,8 @@ internal static class ExecCommandBuilder
         };
 
     /// <summary>
-    /// Variables without a value are omitted instead of causing an error, because the operator may be debugging the missing
-    /// variable.
+    /// Loads the instance's configuration for an exec session. Variables without a value are omitted instead of causing an error,
+    /// because the operator may be using the session to debug the missing variable.
     /// </summary>
     public static async Task<Configuration> LoadConfigurationAsync(
         AgentContext context,

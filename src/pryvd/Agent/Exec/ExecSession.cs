@@ -20,13 +20,14 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Reading stops after this long without output, because a leftover child process may keep the output open forever.
+    /// After the program has exited, reading its output stops if nothing arrives for this long. A leftover child process could
+    /// otherwise keep the output open forever.
     /// </summary>
     private static readonly TimeSpan DrainIdleTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Maximum time for reading the remaining output after the program exits, because a leftover child process may write forever.
-    /// This is enough for the program's own output unless the client is slow.
+    /// Maximum time for reading the remaining output after the program has exited. Without a limit, a leftover child process
+    /// could keep writing forever. The time is enough to deliver the program's own output unless the client is slow.
     /// </summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
@@ -56,7 +57,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     /// <param name="size">Terminal size, or null to use pipes.</param>
     /// <param name="from">The stream from the client.</param>
     /// <param name="disconnected">Signals that the client has disconnected.</param>
-    /// <exception cref="DriverException">The program could not be started, or was lost.</exception>
+    /// <exception cref="DriverException">The program could not be started, or the driver lost track of it.</exception>
     /// <exception cref="IOException">No terminal could be allocated.</exception>
     public async Task RunAsync(
         CommandRequest command,
@@ -209,7 +210,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         }
         catch (Exception closed) when (closed is IOException or ObjectDisposedException)
         {
-            // The program closed its input, but may keep running.
+            // The program has closed its standard input. This is not an error, and the program may keep running.
         }
     }
 

@@ -29,7 +29,8 @@ internal sealed class ExecSessions
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
 
     /// <summary>
-    /// Ends the exec session that runs in a temporary container on the stopped instance's data, so that the instance can start.
+    /// Ends the exec session on a stopped instance, so that the instance can start. Such a session runs in a temporary container
+    /// that uses the instance's data.
     /// </summary>
     public Task CloseShellAsync(InstanceId instance) =>
         _shells.TryGetValue(instance, out var shell) ? shell.CloseAsync() : Task.CompletedTask;
@@ -62,8 +63,8 @@ internal sealed class ExecSessions
             _running[session] = instance.Parent;
             try
             {
-                // Checks for a job only after registering the exec session, to avoid a race. Either the job sees the exec session
-                // and waits, or this check sees the job.
+                // Checks for a job that needs exclusive use of the instance. The check comes after the exec session is
+                // registered, to avoid a race: either the job sees the session and waits, or this check sees the job.
                 if (JobOf(context, instance.Parent) is { } job)
                 {
                     throw Errors.Conflict(
@@ -121,8 +122,8 @@ internal sealed class ExecSessions
         await RegisterShellAsync(instance, shell, cancel);
         try
         {
-            // Checks again after registering the container, to avoid a race with a start of the instance. Either the start sees
-            // the container and waits, or this check sees the start.
+            // Checks again whether the instance is about to start, now that the temporary container is registered. This order
+            // avoids a race: either the starting instance sees the container and waits, or this check sees the start.
             if (ExecCommandBuilder.FindAssignment(context, assignment.Instance).Wanted)
             {
                 throw Errors.Conflict($"{instance} is being started; try again.");
@@ -141,8 +142,9 @@ internal sealed class ExecSessions
     }
 
     /// <summary>
-    /// Waits briefly for the previous session. Its client gets the exit code before its container is removed, so the next command
-    /// of a script can arrive while that container still exists.
+    /// Registers the temporary container of an exec session, and first waits briefly for the previous session's container to be
+    /// removed. A client receives the exit code before the container is removed, so a script's next command can arrive while the
+    /// old container still exists.
     /// </summary>
     private async Task RegisterShellAsync(InstanceId instance, ShellContainer shell, CancellationToken cancel)
     {
@@ -196,8 +198,8 @@ internal sealed class ExecSessions
         }
         catch (StoreException)
         {
-            // This node's cluster membership is changing, so a move of the instance could no longer be detected. End the program
-            // now.
+            // This node's cluster membership is changing, so the exec session could no longer notice if the instance moved to
+            // another node. End the session's program now.
             session.HangUp($"node {context.Self.Name} is changing its cluster membership");
         }
     }

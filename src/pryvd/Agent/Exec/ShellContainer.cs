@@ -10,9 +10,10 @@ namespace Pryvd.Agent.Exec;
 
 /// <summary>
 /// A temporary container for an exec session in a stopped instance. The container uses the instance's image, data and variables,
-/// but runs only an idle shell and publishes no ports. It holds a lease, so the guard removes it if the daemon exits.
+/// but runs only an idle shell and publishes no ports. The daemon keeps renewing a lease for the container. If the daemon exits,
+/// the lease expires and the guard process removes the container.
 /// </summary>
-/// <param name="assignment">The part, or the instance if it has no parts.</param>
+/// <param name="assignment">The assignment of the part, or of the instance if it has no parts.</param>
 internal sealed class ShellContainer(AgentContext context, Assignment assignment) : IAsyncDisposable
 {
     private const string Name = "pryvd-shell";
@@ -150,7 +151,8 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         }
         catch (Exception failure) when (failure is OperationCanceledException or DriverException)
         {
-            // No action is needed. Either the exec session has already ended, or it ends when the lease expires.
+            // The error can be ignored. Either the exec session has already ended, or it will end when its container's lease
+            // expires.
         }
     }
 
@@ -169,7 +171,8 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         }
         catch (Exception failure) when (failure is OperationCanceledException or DriverException)
         {
-            // The lease is no longer renewed, so the guard kills the container.
+            // The error can be ignored. The temporary container's lease is no longer renewed, so the guard process will kill the
+            // container.
         }
     }
 }

@@ -1,6 +1,8 @@
 namespace Pryvd.Agent.Files;
 
-/// <summary>The configuration of an instance could not be loaded. The message states the cause and the remedy.</summary>
+/// <summary>
+/// The configuration of an instance could not be loaded. The exception message states the cause and how to fix it.
+/// </summary>
 internal sealed class ConfigurationException(string message) : Exception(message)
 {
     /// <summary>The name that caused the error, as written in the template.</summary>

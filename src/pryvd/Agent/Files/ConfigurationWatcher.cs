@@ -25,7 +25,9 @@ internal sealed class ConfigurationWatcher(
     /// <summary>Retry interval after a transient failure, such as a secret that could not be decrypted.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Limits CPU use: after each reload pass, the watcher sleeps for this multiple of the pass's duration.</summary>
+    /// <summary>
+    /// Limits CPU use. After reloading the configurations, the watcher sleeps this many times as long as the reload took.
+    /// </summary>
     private const int IdleFactor = 5;
 
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(200);

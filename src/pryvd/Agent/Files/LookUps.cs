@@ -3,7 +3,7 @@ using Fluid.Values;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>A template value that only serves to look up members by name, such as variables.</summary>
+/// <summary>Base class for template values that are only containers of named members, such as the set of all variables.</summary>
 internal abstract class TemplateLookup : FluidValue
 {
     public override FluidValues Type => FluidValues.Object;
@@ -25,8 +25,8 @@ internal abstract class TemplateLookup : FluidValue
 }
 
 /// <summary>
-/// Resolves <c>var.smtp.host</c> or <c>var["smtp.host"]</c>. Keys may contain dots, so an unset name such as "smtp" is treated as
-/// the prefix of a longer key.
+/// Resolves <c>var.smtp.host</c> or <c>var["smtp.host"]</c> in a template. Variable names may contain dots. If no variable is
+/// named "smtp", that name is therefore treated as the prefix of a longer name.
 /// </summary>
 /// <param name="path">The key prefix so far: empty, or ending with a dot.</param>
 /// <param name="find">Returns the value of a key as JSON, or null if it is not set.</param>

@@ -7,8 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Notifies a running instance that files have changed. Each distinct signal and command is used once, however many files specify
-/// it.
+/// Notifies a running instance that its configuration files have changed. If several files specify the same reload signal or
+/// command, it is sent or run only once.
 /// </summary>
 internal static class ReloadNotifier
 {

@@ -8,16 +8,16 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Manages the folders that contain the instances' rendered files. The folders belong to the daemon's user, so that an instance
-/// cannot plant a link in them. Only the files belong to the instance's user.
+/// Manages the folders that contain the instances' rendered configuration files. The daemon's Unix user owns the folders, so that
+/// an instance cannot create a malicious link in them. The instance's Unix user owns only the files.
 /// </summary>
 internal sealed class RenderedFiles(AgentPaths paths)
 {
     private const UnixFileMode Readable = (UnixFileMode)0b111_101_101;
 
     /// <summary>
-    /// Maximum size for reading a rendered file back. This exceeds the rendering limit, because the file's owner may have
-    /// appended to the file.
+    /// Maximum number of bytes that are read from an existing rendered file. The limit is higher than the size limit for
+    /// rendering, because the file's owner may have appended to the file.
     /// </summary>
     private const int MaxFileBytes = 4 * TemplateRenderer.MaxCharacters;
 
@@ -54,7 +54,8 @@ internal sealed class RenderedFiles(AgentPaths paths)
         CreateFolders(assignment.Instance, file);
         if (file.Mount.Length > 0 && isOurs)
         {
-            // Written in place, because a running container has this inode mounted and would not see a replacement.
+            // Overwrites the file in place instead of replacing it. A running container has this file's inode mounted and would
+            // not see a new file.
             File.SetUnixFileMode(path, mode);
             File.WriteAllBytes(path, bytes);
             return;

@@ -7,8 +7,8 @@ using Pryvd.Model;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Caches the decrypted secrets that this node's instances use, in memory only. Each version is decrypted once, so a node without
-/// a leader continues with the cached values.
+/// Caches the decrypted secrets that this node's instances use, in memory only. Each version of a secret is decrypted only once.
+/// A node can therefore keep using its secrets while no leader is available.
 /// </summary>
 internal sealed class SecretCache(Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
 {

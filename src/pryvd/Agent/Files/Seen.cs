@@ -21,7 +21,10 @@ internal sealed record TemplateInstance(
 /// <summary>A node as templates see it.</summary>
 internal sealed record TemplateNode(string Name, string Address, string Datacenter, string Group, string State, TagSet Tags);
 
-/// <summary>A list together with its template value. The same object is reused while the items are equal.</summary>
+/// <summary>
+/// A list of items, together with the same list converted to a template value. The object is reused as long as the items do not
+/// change.
+/// </summary>
 internal sealed record TemplateList<T>(IReadOnlyList<T> Items, FluidValue Value)
 {
     public static TemplateList<T> CreateOrReuse(List<T> items, TemplateList<T>? previous, Func<T, FluidValue> valueOf) =>

@@ -41,7 +41,7 @@ internal static partial class TemplateRenderer
 
     private static volatile bool _hasRendered;
 
-    /// <summary>Caches each parsed template for the lifetime of its spec.</summary>
+    /// <summary>Caches each parsed template for as long as the component spec that contains it exists.</summary>
     private static readonly ConditionalWeakTable<string, IFluidTemplate> Parsed = [];
 
     /// <exception cref="ConfigurationException">Rendering failed. The message gives the line and the cause.</exception>
@@ -72,7 +72,8 @@ internal static partial class TemplateRenderer
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            // Filters throw many kinds of exceptions, and all of them are errors in the template.
+            // Template filters can throw many kinds of exceptions. Each of them indicates an error in the template, so all are
+            // reported as configuration errors.
             throw new ConfigurationException(Cause(template, failure)) { ExceedsLimit = ExceedsLimit(failure) };
         }
     }
@@ -98,7 +99,8 @@ internal static partial class TemplateRenderer
             ConfigurationException { Name: { } name } => AppearsIn(template, name)
                 ? WithLineNumber(template, name, failure.Message)
                 : DescribeComputedName(template),
-            // The library may quote a value, which may be a secret. Only text that appears in the template is safe to show.
+            // The template library's error message may quote a value, and the value may be a secret. Only quoted text that
+            // appears in the template itself is safe to show.
             _ => Quote()
                 .Replace(failure.Message, quote =>
                     template.Contains(quote.Groups[1].Value, StringComparison.Ordinal) ? quote.Value : "'...'"
@@ -112,7 +114,10 @@ internal static partial class TemplateRenderer
     private static bool AppearsIn(string template, string name) =>
         Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
 
-    /// <summary>Describes an undefined computed name by listing the expressions that could have produced it.</summary>
+    /// <summary>
+    /// Builds the error message for a variable name that the template computed and that does not exist. The message lists the
+    /// template expressions that could have produced the name.
+    /// </summary>
     private static string DescribeComputedName(string template)
     {
         var expressions = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();

@@ -15,8 +15,9 @@ internal static class TemplateValues
         Record([.. StableFields(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
 
     /// <summary>
-    /// Converts instances without the fields that change on a restart. Otherwise, a file that triggers a restart when it changes
-    /// would cause a restart loop.
+    /// Converts instances to a template value, omitting the fields that change when an instance restarts. Some files restart
+    /// their instance whenever they change. If such a file contained these fields, each restart would change the file and cause
+    /// another restart.
     /// </summary>
     public static FluidValue StableFields(TemplateList<TemplateInstance> instances) =>
         ArrayValue.Create([.. instances.Items.Select(instance => Record([.. StableFields(instance)]))]);
@@ -132,7 +133,7 @@ internal static class TemplateValues
         return DictionaryValue.Create(new FluidValueDictionaryFluidIndexable(record));
     }
 
-    /// <summary>A missing tag yields nil instead of an error.</summary>
+    /// <summary>A node's tags as a template value. Reading a missing tag returns nil instead of causing an error.</summary>
     private sealed class Tags(IReadOnlyDictionary<string, string> tags) : IFluidIndexable
     {
         public int Count => tags.Count;
@@ -147,7 +148,8 @@ internal static class TemplateValues
     }
 
     /// <summary>
-    /// A nil value that templates may read without an error. The library's own nil is treated as an undefined name.
+    /// A nil value that templates can read without causing an error. The template library's own nil value cannot be used, because
+    /// it is reported as an undefined name.
     /// </summary>
     private sealed class Absent : FluidValue
     {

@@ -5,8 +5,8 @@ using Pryvd.Agent.Runner;
 namespace Pryvd.Agent.HostInfo;
 
 /// <summary>
-/// Runs a local executable whose output the daemon reads. It runs with the daemon's privileges, so it must not be writable by
-/// other users.
+/// Runs an executable on this machine and reads its output. The executable runs with the daemon's privileges, so it must not be
+/// writable by other users.
 /// </summary>
 internal static class HostCommand
 {
@@ -21,8 +21,10 @@ internal static class HostCommand
     /// <param name="driver">If null, the daemon runs the command itself.</param>
     /// <param name="command">Path of the executable, followed by its arguments.</param>
     /// <param name="timeout">The command is killed after this time.</param>
-    /// <param name="maxOutput">In bytes; the rest is discarded.</param>
-    /// <returns>The output, and an error phrase to print after the command's name, or null.</returns>
+    /// <param name="maxOutput">Maximum number of output bytes to capture. Further output is discarded.</param>
+    /// <returns>
+    /// The command's output, and an error or null. The error is worded to follow the command's name in a message.
+    /// </returns>
     public static async Task<(string Output, string? Problem)> RunAsync(
         IDriver? driver,
         IReadOnlyList<string> command,

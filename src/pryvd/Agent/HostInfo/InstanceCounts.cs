@@ -6,8 +6,8 @@ namespace Pryvd.Agent.HostInfo;
 internal sealed class InstanceCounts
 {
     /// <summary>
-    /// Maximum number of components in a cluster. Counters of deleted components accumulate, so all counters are reset when this
-    /// limit is reached.
+    /// The maximum number of components in a cluster. Counters of deleted components are not removed individually. Instead, all
+    /// counters are reset when this many components have counters.
     /// </summary>
     private const int MaxComponents = 1_000;
 

@@ -3,7 +3,10 @@ using Pryvd.Agent.Core;
 
 namespace Pryvd.Agent.HostInfo;
 
-/// <summary>Measures the capacity and load of this machine. Reads from the kernel at most once per report.</summary>
+/// <summary>
+/// Measures the capacity and load of this machine. The values are read from the kernel at most once per status report to the
+/// leader.
+/// </summary>
 /// <param name="dataDir">The folder whose disk is measured.</param>
 internal sealed class NodeMeter(string dataDir)
 {
@@ -16,7 +19,9 @@ internal sealed class NodeMeter(string dataDir)
     /// </summary>
     private const double MinLoadScore = 0.1;
 
-    /// <summary>Scores change in steps, so that small changes of the load are not reported.</summary>
+    /// <summary>
+    /// The placement score changes only in steps of this size, so that small changes in load are not reported to the leader.
+    /// </summary>
     private const int Step = 10;
 
     public NodeMeasure Measure(IReadOnlyDictionary<string, string> tags, int? scoreOfPlugins)

@@ -13,7 +13,10 @@ namespace Pryvd.Agent.Images;
 /// <param name="account">The container's user, or null for root.</param>
 internal sealed class BundleCopy(string home, string homePath, UserAccount? account)
 {
-    /// <summary>The key under which the manifest stores the hash of the bundle. No file has an empty path.</summary>
+    /// <summary>
+    /// The manifest key under which the hash of the whole bundle is stored. The other keys are file paths, which are never empty,
+    /// so the keys cannot collide.
+    /// </summary>
     private const string BundleKey = "";
 
     private const string FolderMark = "folder";

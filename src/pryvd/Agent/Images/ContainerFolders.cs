@@ -6,17 +6,24 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Prepares the data folders and bundles of a container before it starts. Also records where each container path is stored. The
-/// part then finds the same data if a mount is removed from the component file but the image still declares a volume.
+/// Prepares a container's data folders and file bundles before the container starts. Also records which folder holds the data for
+/// each container path. This record lets the container find the same data later if its mount is removed from the component file
+/// but the image still declares a volume at that path.
 /// </summary>
 internal sealed class ContainerFolders(ContainerRequest container, ImageInfo image)
 {
-    /// <summary>Separates the two values of a record: the path from the spec, and the path that was actually used.</summary>
+    /// <summary>
+    /// Separates the two folder paths that are recorded for each mount: the path that the component file implies, and the path
+    /// that was actually used.
+    /// </summary>
     private const char Separator = '\n';
 
     private readonly IReadOnlyList<string> _targets = NodeImages.Targets(container.Data, image.Volumes, container.Folders);
 
-    /// <summary>Returns the mounts of the data folders and the bundles. Only one call may run for a home.</summary>
+    /// <summary>
+    /// Prepares the container's data folders and file bundles, and returns their mounts. Must not be called concurrently for the
+    /// same instance data folder.
+    /// </summary>
     /// <exception cref="IOException">A folder cannot be created.</exception>
     public List<ContainerMount> Prepare()
     {
@@ -65,7 +72,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Finds and records the folders that hold the part's data. Returns the request, updated with these folders.
+    /// Determines which folder holds the data for each of the container's paths, and records the result on disk. Returns the
+    /// container request, updated with these folders.
     /// </summary>
     private ContainerRequest Locate()
     {
@@ -101,7 +109,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Whether the instance's data folder already contained data before any part recorded its folder locations.
+    /// Whether the instance's data folder was already in use before pryvd began to record which folder holds the data for each
+    /// container path.
     /// </summary>
     private bool IsLegacyHome(string records)
     {
@@ -118,9 +127,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Returns the folder for a volume that the image declares but the component file does not. Such a volume gets a private
-    /// folder. If that folder does not exist yet, the volume reuses the data that was previously at this container path, as in
-    /// Docker Compose.
+    /// Returns the folder for a volume that the image declares but the component file does not mention. Normally the volume gets
+    /// a folder that only this part uses. If that folder does not exist yet, the volume reuses the data that was previously
+    /// mounted at the same container path, as in Docker Compose.
     /// </summary>
     private string LocateImageVolume(string target, string own, string? lastUsed)
     {
@@ -133,9 +142,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Returns the location of a named folder, and migrates its files from version 0.4. That version did not mount a named folder
-    /// nested in another data path, so the container wrote into the outer folder. The files are moved only if the outer folder is
-    /// private, because other parts may use them in a shared folder.
+    /// Returns the location of a named data folder, and migrates its files from the layout of version 0.4. Version 0.4 did not
+    /// mount a named folder that was nested inside another data path, so the container wrote those files into the outer folder.
+    /// The files are moved only if no other part shares the outer folder, because another part might be using them.
     /// </summary>
     private string LocateNamed(string target, string own, bool mayHaveLegacyData)
     {
@@ -157,8 +166,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Returns where a container path is stored in the data folder if an enclosing mount covers that path. Returns null if there
-    /// is no enclosing mount.
+    /// If a container path lies inside another mounted data path, returns where its files are stored in the instance's data
+    /// folder. Otherwise returns null.
     /// </summary>
     private string? InsideOuterFolder(string target) =>
         _targets.Where(other => IsBelow(target, other) && WasMounted(other)).MaxBy(other => other.Length) is { } outer
@@ -178,8 +187,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
 
     /// <summary>
-    /// Moves the contents of one folder into another. If both contain a file with the same name, the newer file goes to the
-    /// destination folder and the older file to the source folder.
+    /// Moves the contents of one folder into another. If both folders contain a file with the same name, the newer file ends up
+    /// in the destination folder and the older file ends up in the source folder.
     /// </summary>
     private static void Merge(string from, string to)
     {

@@ -5,15 +5,15 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Stores small metadata tables about a container's folders. The tables are in the instance's data folder but outside every
-/// mount, so they are moved and restored together with the data.
+/// Stores small tables of metadata about a container's folders. The tables are files in the instance's data folder, so they are
+/// moved and restored together with the data. They lie outside every mount, so containers do not see them.
 /// </summary>
 internal static partial class HomeState
 {
     public const string Folder = ".pryvd-files";
 
     /// <summary>Returns the path of a table.</summary>
-    /// <param name="name">Any text, such as a path in the home.</param>
+    /// <param name="name">The table's name. It may be any text, such as a path in the instance's data folder.</param>
     public static string PathOf(string home, string kind, string name)
     {
         var hash = System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(name));

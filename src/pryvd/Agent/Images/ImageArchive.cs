@@ -58,8 +58,8 @@ internal static class ImageArchive
     }
 
     /// <summary>
-    /// Returns the names of the layers in the archive, lowest first. Docker stores a repeated layer only once, and either lists
-    /// it twice or adds a link.
+    /// Returns the names of the layers in the archive, base layer first. If an image contains the same layer twice, Docker stores
+    /// the layer only once, and either lists its name twice or adds a link to it.
     /// </summary>
     /// <exception cref="InvalidDataException">The file is not an image, or contains several.</exception>
     public static string[] LayersOf(string path)

@@ -37,7 +37,9 @@ internal sealed class ImageAssembler(ArtifactStore store)
         [.. digests.Except(StoredImages().SelectMany(image => image.Layers.Keys), StringComparer.Ordinal)];
 
     /// <param name="config">The image's configuration.</param>
-    /// <param name="uploads">The artifact that contains each uploaded layer, compressed with gzip, by the layer's digest.</param>
+    /// <param name="uploads">
+    /// Maps the digest of each uploaded layer to the artifact that contains the layer, compressed with gzip.
+    /// </param>
     /// <exception cref="InvalidDataException">The configuration or an uploaded layer is invalid.</exception>
     /// <exception cref="ArtifactException">A layer is missing, or there is no space.</exception>
     public async Task<ArtifactContent> AssembleAsync(
@@ -83,8 +85,8 @@ internal sealed class ImageAssembler(ArtifactStore store)
     }
 
     /// <summary>
-    /// Adds layers from stored images. Only intact artifacts are used, because a damaged layer would be copied into every later
-    /// version.
+    /// Adds layers from images that this node already stores. Only undamaged image artifacts are used, because a damaged layer
+    /// would be copied into every later version of the image.
     /// </summary>
     private async Task AddStoredLayersAsync(
         IReadOnlyList<string> digests,

@@ -21,7 +21,10 @@ internal static class ImageData
     /// <param name="archive">The image, as written by 'docker save'.</param>
     /// <param name="targets">Paths of the folders in the container.</param>
     /// <param name="version">Folder of the version.</param>
-    /// <returns>The real path of each target in the image, because engines follow links.</returns>
+    /// <returns>
+    /// The path of each target folder in the image after resolving symbolic links. Container engines follow these links when they
+    /// mount a folder.
+    /// </returns>
     /// <exception cref="ArtifactException">The disk is full, or the layers use an unsupported compression.</exception>
     public static Dictionary<string, string> Collect(string archive, IReadOnlyList<string> targets, string version)
     {

@@ -9,8 +9,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Turns an image from this node's engine or from a registry into an artifact. The registry is contacted only once, and all nodes
-/// run the same image.
+/// Turns an image from this node's container engine or from a registry into an artifact. Other nodes fetch the artifact, so the
+/// registry is contacted only once and all nodes run the same image.
 /// </summary>
 internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactStore store)
 {
@@ -64,8 +64,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             : null;
 
     /// <summary>
-    /// Returns the id of the image that the cluster currently runs under this name. If several images match, an id that differs
-    /// from the new id is preferred.
+    /// Returns the id of the image that the cluster currently runs under the given name. If the cluster runs several images with
+    /// this name, prefers one whose id differs from the given id.
     /// </summary>
     private string PresentId(string name, string id) =>
         ProcessSpecs
@@ -147,8 +147,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
 
     /// <summary>
-    /// Returns the existing artifact for an image, if any. The artifact is reused because a new export might differ byte for
-    /// byte, which would restart all instances.
+    /// Returns the artifact that was exported earlier for an image, if there is one. Exporting the same image again might produce
+    /// different bytes. The artifact's hash would then change, and all instances would restart.
     /// </summary>
     private (string Sha256, long Size)? FindExistingArtifact(string id) =>
         ProcessSpecs
@@ -169,7 +169,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             file.Write(chunk, 0, length);
         }
 
-        // A truncated response looks like a complete one, so check for the two empty blocks that end a tar archive.
+        // A truncated download from the container engine produces no error. To detect truncation, check for the two empty blocks
+        // that end every tar archive.
         var end = new byte[TrailerBytes];
         file.Seek(-Math.Min(TrailerBytes, file.Length), SeekOrigin.End);
         if (file.Read(end) != TrailerBytes || end.Any(one => one != 0))

@@ -25,8 +25,8 @@ internal sealed partial record ImageInfo(
     private const string FileName = "image.json";
 
     /// <summary>
-    /// The real paths of the persistent folders in the image, keyed by container path. Null in files written by an earlier
-    /// release.
+    /// Maps the container path of each persistent folder to its path in the image after resolving symbolic links. Null if an
+    /// earlier pryvd release wrote the metadata file.
     /// </summary>
     public IReadOnlyDictionary<string, string>? Places { get; init; }
 
@@ -39,7 +39,9 @@ internal sealed partial record ImageInfo(
         return File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), ImageFormat.Default.ImageInfo) : null;
     }
 
-    /// <summary>The container's user as a host account, which need not exist on the host. Null for root.</summary>
+    /// <summary>
+    /// The container's user and group ids as a Unix account. The account does not have to exist on the host. Null for root.
+    /// </summary>
     public UserAccount? Account => User == 0 ? null : new UserAccount($"{User}", User, Group);
 
     /// <summary>

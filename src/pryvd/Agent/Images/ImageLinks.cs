@@ -34,7 +34,7 @@ internal sealed class ImageLinks
         }
         else if (entry.EntryType == TarEntryType.Directory)
         {
-            // A directory replaces a link of a lower layer.
+            // A directory in this layer replaces any symbolic link at the same path in a lower layer.
             links[path] = null;
         }
     }

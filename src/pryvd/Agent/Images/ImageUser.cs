@@ -4,7 +4,10 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>Resolves an image's user name to numeric ids, so that the user can own its folders on the host.</summary>
+/// <summary>
+/// Resolves the user name of an image to numeric user and group ids. The ids are needed to set the owner of the container's
+/// folders on the host.
+/// </summary>
 internal static class ImageUser
 {
     private const int NameField = 0;

@@ -118,8 +118,9 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Returns the container paths to mount: the component's data paths and the image's declared volumes. Every declared volume
-    /// needs a mount, because the engine would otherwise create a volume there that is removed with the container.
+    /// Returns the container paths that need a mount: the component's data paths and the volumes that the image declares. Without
+    /// a mount, the container engine would create its own volume for a declared path and delete that volume together with the
+    /// container.
     /// </summary>
     /// <param name="folders">Folder names by container path.</param>
     internal static IReadOnlyList<string> Targets(
@@ -152,8 +153,8 @@ internal sealed class NodeImages(string? enginePath)
         return all;
     }
 
-    // Prepares and returns the host folder for a container path, inside the instance's data folder. The container's user becomes
-    // the owner of the files, regardless of who wrote them.
+    // Prepares and returns the host folder that is mounted at a container path. The folder is inside the instance's data folder.
+    // The container's user becomes the owner of its files, regardless of who wrote them.
     internal static string FolderOf(ContainerRequest container, string target, ImageInfo image, bool isFilled = true)
     {
         var homePath = container.HomePathOf(target);
@@ -183,8 +184,8 @@ internal sealed class NodeImages(string? enginePath)
 
         if (container.Folders.ContainsKey(target))
         {
-            // Other parts may write to this shared folder as different users, so the owner is set only at creation, as container
-            // engines do.
+            // Sets the owner of a shared folder only when the folder is created, as container engines do. Other parts may write
+            // to the folder as different Unix users.
             if (isNew)
             {
                 image.Account?.Chown(folder, recursive: true);
@@ -212,8 +213,9 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Populates a new data folder with the image's files. Parts and versions with the same image share one version folder. That
-    /// folder contains only the paths that the first of them needed, so other paths are read from the image itself.
+    /// Copies the image's initial files into a new data folder. The files normally come from the version folder, where they were
+    /// extracted in advance. Parts and versions with the same image share one version folder, which holds only the paths that the
+    /// first of them needed. Any other path is read from the image itself.
     /// </summary>
     private static void Fill(ContainerRequest container, string target, ImageInfo image, string folder)
     {
@@ -287,7 +289,8 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    // Builds a concise disk-full error. podman tries several image formats and reports the disk error among unrelated errors.
+    // Builds a short error message for a full disk. podman's own message is hard to read, because podman tries several image
+    // formats and lists the disk error among unrelated errors.
     private static EngineException DiskFullError(Engine engine, string output)
     {
         var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
@@ -299,8 +302,8 @@ internal sealed class NodeImages(string? enginePath)
     internal static string ExtractDiskError(string output) =>
         output[..(output.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
 
-    // Finds the loaded image by the name in the engine's output. An engine with a different image store assigns a different image
-    // id.
+    // Finds a newly loaded image by the name that the container engine printed. The image id cannot be used, because an engine
+    // with a different kind of image store assigns a different id to the same image.
     private static JsonElement? FindLoadedImage(Engine engine, string output)
     {
         const string loaded = "Loaded image";

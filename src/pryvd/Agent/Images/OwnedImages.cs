@@ -12,8 +12,9 @@ namespace Pryvd.Agent.Images;
 
 /// <summary>
 /// Tracks the images that pryvd pulled into this node's container engine, and removes them when no component needs them. An image
-/// is never removed if it existed before the pull or was tagged by hand afterwards. Each image has a tracking file, named after
-/// the image id, that lists its tags. <see cref="Used"/> is added to the file once a component has run the image.
+/// is never removed if it existed before the pull or was tagged by hand afterwards. Each image has a tracking file that is named
+/// after the image id and lists the image's tags. The line <see cref="Used"/> is added to this file once a component has run the
+/// image.
 /// </summary>
 internal sealed class OwnedImages(AgentPaths paths)
 {
@@ -78,10 +79,15 @@ internal sealed class OwnedImages(AgentPaths paths)
         }
     }
 
-    /// <summary>Restarts the grace period of a tracked image, because a component is about to reference the image.</summary>
+    /// <summary>
+    /// Protects a pulled image from removal for another grace period, because a component is about to reference the image.
+    /// </summary>
     public void Renew(string id) => Update(id, lines => lines.Where(line => line != Used));
 
-    /// <summary>Ends the grace period of a tracked image, because a component now references the image.</summary>
+    /// <summary>
+    /// Records that a component now references a pulled image. This ends the grace period that protects a newly pulled image from
+    /// removal.
+    /// </summary>
     public void MarkUsed(string id) => Update(id, lines => lines.Union([Used]));
 
     /// <summary>Removes the tracked images that are no longer needed.</summary>

@@ -8,8 +8,9 @@ using Pryvd.Model;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Looks up registry credentials. They are cluster or node variables, normally secret: <c>registry_login.HOST</c> has the value
-/// USER:PASSWORD. A port is appended to the host with <c>_</c>.
+/// Looks up the credentials for image registries. The credentials are stored in cluster or node variables, normally as secrets.
+/// The variable <c>registry_login.HOST</c> has the value USER:PASSWORD. If the registry's address includes a port, the port is
+/// appended to HOST with <c>_</c>.
 /// </summary>
 internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
 {
@@ -51,7 +52,7 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
             : throw new EngineException($"The variable {key} is not a valid login; it must be USER:PASSWORD.");
     }
 
-    /// <summary>Name of the variable with the login for an image.</summary>
+    /// <summary>Returns the name of the variable that holds the credentials for an image's registry.</summary>
     internal static string KeyOf(string image) => Prefix + HostOf(image).Replace(':', '_');
 
     private static string HostOf(string image) =>

@@ -13,8 +13,8 @@ internal static class UnpackedBundle
     public static string PathOf(string version, string sha256) => $"{FolderOf(version, sha256)}/{BundleSpec.RootEntry}";
 
     /// <summary>
-    /// Unpacks a bundle for the container's user. Links may point anywhere, because they are resolved in the container. Nothing
-    /// is written through a link.
+    /// Unpacks a bundle of files and makes the container's user their owner. Symbolic links in the bundle may point anywhere,
+    /// because they are resolved inside the container. No file is written through a link.
     /// </summary>
     /// <param name="version">Folder of the version, into which the image has been installed.</param>
     /// <exception cref="ArtifactException">The archive is damaged, or the disk is full.</exception>
@@ -25,8 +25,8 @@ internal static class UnpackedBundle
         var target = new LayeredFolder(folder, "");
         var freeSpace = new ArtifactSpaceCheck(version);
 
-        // Uses the current time as the modification time. Web servers derive cache validators from this time, so it must change
-        // with each version.
+        // Gives the unpacked files the current time as their modification time. Web servers derive cache headers such as ETag
+        // from this time, so it must change with each component version.
         var now = TimeProvider.System.GetUtcNow();
         try
         {

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// A file that is initialized from the component and that the container may modify. As with configuration files in package
-/// managers, an update replaces the file only if it is unmodified.
+/// A file whose initial content comes from the component and that the container may modify. A component update replaces the file
+/// only if the container has not modified it. Package managers treat configuration files in the same way.
 /// </summary>
 /// <param name="file">Path of the file in the instance's data folder.</param>
 /// <param name="hashFile">File that stores the hash of the content that pryvd last wrote.</param>

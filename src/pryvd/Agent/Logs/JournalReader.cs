@@ -28,8 +28,8 @@ internal sealed class JournalReader(string unit)
     private const string RunField = "_SYSTEMD_INVOCATION_ID";
 
     /// <summary>
-    /// Journal field that identifies the output stream of a process started by systemd. The field is missing from entries that
-    /// reach the journal in other ways.
+    /// Journal field that identifies the output stream of a process started by systemd. Only entries that a process wrote to its
+    /// standard output or standard error have this field.
     /// </summary>
     private const string StreamField = "_STREAM_ID";
 
@@ -43,7 +43,9 @@ internal sealed class JournalReader(string unit)
     /// <summary>Streams the unit's log lines.</summary>
     /// <param name="tail">Number of last lines, or 0 for all retained lines.</param>
     /// <param name="follow">Whether to continue until cancelled.</param>
-    /// <param name="after">A cursor to resume after, which overrides the tail. Empty for none.</param>
+    /// <param name="after">
+    /// The journal cursor after which reading resumes, or empty for none. If a cursor is given, the tail parameter is ignored.
+    /// </param>
     /// <exception cref="DriverException">The journal cannot be read.</exception>
     public async IAsyncEnumerable<LogLines> ReadAsync(
         int tail,
@@ -77,7 +79,9 @@ internal sealed class JournalReader(string unit)
     public static bool IsCursor(string text) =>
         text.Length is > 0 and <= MaxCursorLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
 
-    /// <summary>Parses one entry of journalctl's JSON output, in which text that is not UTF-8 is an array of bytes.</summary>
+    /// <summary>
+    /// Parses one entry of journalctl's JSON output. journalctl writes text that is not valid UTF-8 as an array of bytes.
+    /// </summary>
     internal static (LogLine Line, string Cursor, JournalRun Run, string Unit) LineOf(ReadOnlySpan<byte> entry)
     {
         var reader = new Utf8JsonReader(entry);
@@ -110,7 +114,9 @@ internal sealed class JournalReader(string unit)
     /// Builds the arguments of journalctl. See <see cref="ReadAsync"/> for the tail, follow and after parameters.
     /// </summary>
     /// <param name="match">Selects the entries, as <c>FIELD=VALUE</c>.</param>
-    /// <param name="includeLongEntries">If false, entries over 4 KiB have no text.</param>
+    /// <param name="includeLongEntries">
+    /// Whether to read long entries in full. If false, entries larger than 4 KiB are returned without their text.
+    /// </param>
     internal static IReadOnlyList<string> Arguments(
         string match,
         int tail,
@@ -119,8 +125,8 @@ internal sealed class JournalReader(string unit)
         bool includeLongEntries = true
     )
     {
-        // The match selects only the output of the unit's processes. The -u option would also include systemd's messages about
-        // the unit.
+        // Selects entries with a field match, so that only the output of the unit's processes is returned. The -u option of
+        // journalctl would also return systemd's own messages about the unit.
         List<string> arguments =
         [
             "--quiet",
@@ -144,8 +150,8 @@ internal sealed class JournalReader(string unit)
 
         if (follow)
         {
-            // Without --merge, --follow shows only the current boot, and in a container often nothing. With --merge, the journals
-            // of other machines must be filtered out.
+            // Without --merge, journalctl --follow shows only the current boot, and inside a container it often shows nothing.
+            // --merge also includes the journals of other machines, so entries are filtered by this machine's id.
             arguments.AddRange(["--follow", "--merge", $"_MACHINE_ID={File.ReadAllText("/etc/machine-id").Trim()}"]);
         }
 
@@ -221,8 +227,8 @@ internal sealed class JournalReader(string unit)
 internal readonly record struct JournalRun(string Invocation, string Stream)
 {
     /// <summary>
-    /// Whether the unit restarted between this line and the next line. If an invocation id is missing, the stream ids are
-    /// compared, which works because an instance is a single program.
+    /// Whether the unit restarted between this journal line and the next one. If either line has no invocation id, the output
+    /// stream ids are compared instead. A new stream id implies a restart, because the unit runs only one program.
     /// </summary>
     public bool DiffersFrom(JournalRun next) =>
         Invocation.Length > 0 && next.Invocation.Length > 0

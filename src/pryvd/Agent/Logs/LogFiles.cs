@@ -3,8 +3,8 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>
-/// Presents the log files of one instance as a single stream while the guard writes and rotates them. The reader asks the kernel
-/// for the current name of its open file, and so finds the next file after any number of rotations.
+/// Presents the log files of one instance as a single stream while the guard process writes and rotates them. To find the next
+/// file, this class asks the kernel for the current name of the file that it has open. This works after any number of rotations.
 /// </summary>
 internal sealed class LogFiles(string folder)
 {
@@ -45,8 +45,8 @@ internal sealed class LogFiles(string folder)
     /// </summary>
     public long FinalNumberOf(FileStream file)
     {
-        // List the rotated files before checking this file's number. If this file is still current afterwards, it cannot be in
-        // the list.
+        // Lists the rotated log files before checking whether the open file has been rotated. If the open file is still the
+        // current log file after the listing, the list cannot include it.
         var last = LogFolder.Older(folder) is { Count: > 0 } older ? older[^1].Number : 0;
         return NumberOf(file) is > 0 and var number ? number : last + 1;
     }
@@ -85,8 +85,8 @@ internal sealed class LogFiles(string folder)
             != LogFolder.CurrentName;
 
     /// <summary>
-    /// Finds the start of the last N lines. Returns the rotation number of the preceding log file and a byte offset, or (0, 0) if
-    /// fewer lines are retained.
+    /// Finds where the last N lines of the log start. Returns the rotation number of the file before the one that contains the
+    /// first of these lines, and the byte offset of that line. Returns (0, 0) if the log has fewer lines.
     /// </summary>
     public (long After, long Offset) StartOf(int lines)
     {

@@ -14,7 +14,8 @@ internal sealed class LogReader(string folder, TimeProvider clock)
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// When following the end of a log, a backlog larger than this is skipped, so that the output stays current.
+    /// When following a log, the reader skips ahead if it falls behind by more than this many bytes, so that the output stays
+    /// current.
     /// </summary>
     private const long MaxBacklogBytes = 32 << 20;
 
@@ -22,10 +23,14 @@ internal sealed class LogReader(string folder, TimeProvider clock)
 
     /// <summary>Streams the instance's log lines.</summary>
     /// <param name="tail">Number of last lines, or 0 for all retained lines.</param>
-    /// <param name="follow">Whether to continue until cancelled. With a tail, lines are skipped if the reader falls far
-    /// behind.</param>
-    /// <param name="after">A position to resume after, which overrides the tail. If the following lines were deleted, a notice
-    /// and all retained lines are returned.</param>
+    /// <param name="follow">
+    /// Whether to keep streaming new lines until cancelled. If a tail is also given, lines are skipped when the reader falls far
+    /// behind.
+    /// </param>
+    /// <param name="after">
+    /// The position after which reading resumes. If a position is given, the tail parameter is ignored. If the lines after the
+    /// position were deleted, the reader returns a notice and then all retained lines.
+    /// </param>
     public async IAsyncEnumerable<LogLines> ReadAsync(
         int tail,
         bool follow,
@@ -49,7 +54,8 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             ct.ThrowIfCancellationRequested();
             var lines = new LogLines();
 
-            // Removes a remaining carriage return. If a line ended with two, the guard removed only one.
+            // Removes a trailing carriage return. The guard process removes one when it writes the log, so one remains if the
+            // original line ended with two.
             if (
                 cursor.Next(buffer, (text, _) => lines.Lines.Add(LineOf(text is [.. var rest, (byte)'\r'] ? rest : text)))
                 is var (_, position)

@@ -3,8 +3,8 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>
-/// Reads an instance's output in complete lines, from a position and across rotations. The current file stays open, so its lines
-/// can be read even if it is deleted.
+/// Reads an instance's log output in complete lines, starting at a given position and continuing across log rotations. The file
+/// that is being read stays open, so its lines can still be read if the file is deleted.
 /// </summary>
 internal sealed class OutputCursor : IDisposable
 {

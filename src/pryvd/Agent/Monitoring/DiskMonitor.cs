@@ -77,7 +77,8 @@ internal sealed class DiskMonitor(NodeHost host)
 
     private NodeCondition? FindCondition()
     {
-        // With a quota or a small disk, the Raft log may fail to create a file even though the disk reports free space.
+        // Also checks whether the Raft log has run out of space. With a quota or a small disk, creating a log file can fail even
+        // though the disk reports free space.
         if (_freeSpace.Kind != NodeConditionKind.DiskFull && (host.Session as MemberSession)?.Runner.LogRefusal is { } writeError)
         {
             return new(
@@ -96,8 +97,8 @@ internal sealed class DiskMonitor(NodeHost host)
     }
 
     /// <summary>
-    /// Describes what occupies the disk. The scan may take minutes, so it runs in the background, where it cannot delay a
-    /// leadership transfer or the restoring of reserved space.
+    /// Describes what uses the disk space. Scanning the files may take minutes, so the scan runs in the background. It must not
+    /// delay urgent responses to a full disk, such as transferring leadership or restoring the reserved space.
     /// </summary>
     private string DescribeUsage()
     {

@@ -14,7 +14,9 @@ internal sealed class DiskUsage(AgentPaths paths)
 {
     private const int MaxItems = 4;
 
-    /// <summary>Folders that are not scanned within this time count as "other files".</summary>
+    /// <summary>
+    /// Time limit for scanning the disk. The space used by folders that were not scanned in time is reported as "other files".
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Describes the largest consumers, for example <c>db/0 12 GiB, output of instances 1 GiB</c>.</summary>
@@ -55,8 +57,8 @@ internal sealed class DiskUsage(AgentPaths paths)
         ];
 
     /// <summary>
-    /// Lists the instance folders below a parent folder, each with a display label. Includes standbys, retired data and staging
-    /// folders of jobs.
+    /// Lists the instance folders below a parent folder, each with a name for display. Includes standbys, data folders that are
+    /// no longer in use, and the staging folders of jobs.
     /// </summary>
     private static IEnumerable<(string Folder, string Name)> InstancesIn(string parent) =>
         from component in Entries(parent)

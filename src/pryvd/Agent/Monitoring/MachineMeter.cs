@@ -7,8 +7,8 @@ internal sealed class MachineMeter(ProcFile files, string dataDir)
     private const double Kilo = 1_024;
 
     /// <summary>
-    /// Columns of /proc/stat: user, nice, system, irq, softirq and steal. Idle time is excluded, and so is guest time, which is
-    /// already part of user time.
+    /// The columns of /proc/stat that count as busy CPU time: user, nice, system, irq, softirq and steal. Guest time is left out
+    /// because user time already includes it.
     /// </summary>
     private static readonly int[] _busyColumns = [1, 2, 3, 6, 7, 8];
 

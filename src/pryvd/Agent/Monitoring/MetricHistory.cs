@@ -69,8 +69,8 @@ internal sealed class MetricHistory
     }
 
     /// <summary>
-    /// Returns either the current metrics of the node and all its instances, or the metric history of the requested node,
-    /// instance or host name.
+    /// Returns the requested metrics. A request asks either for the current metrics of this node and all its instances, or for
+    /// the history of one node, instance or host name.
     /// </summary>
     public GetFiguresReply Read(GetFiguresRequest request)
     {

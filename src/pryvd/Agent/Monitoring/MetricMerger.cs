@@ -12,7 +12,10 @@ internal static class MetricMerger
     private static readonly MetricKind[] _measures = Enum.GetValues<MetricKind>();
 
     /// <summary>Merges the replies into a single reply.</summary>
-    /// <param name="replies">The nodes' clocks must be nearly in sync. A reply without metrics has no timestamp.</param>
+    /// <param name="replies">
+    /// The replies of the nodes. Merging assumes that the nodes' clocks are nearly in sync. A reply without metrics has no
+    /// timestamp.
+    /// </param>
     /// <param name="isCurrent">Whether each series contains only its current value.</param>
     public static GetFiguresReply Merge(IReadOnlyList<GetFiguresReply> replies, bool isCurrent)
     {
@@ -66,8 +69,13 @@ internal static class MetricMerger
         };
 
     /// <summary>Merges one node's series into the total.</summary>
-    /// <param name="lagSteps">Number of steps by which the series ends earlier than the total.</param>
-    /// <param name="combine">Combines two values. Latencies cannot be added.</param>
+    /// <param name="lagSteps">
+    /// The number of sampling intervals by which this node's series ends earlier than the merged series.
+    /// </param>
+    /// <param name="combine">
+    /// Combines two values for the same time. The caller supplies this function because latencies, unlike other metrics, cannot
+    /// be summed.
+    /// </param>
     private static void Add(
         RepeatedField<float> sum,
         RepeatedField<float> values,

@@ -1,8 +1,9 @@
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// The history of one metric: samples of the last hour and averages of the last day. Each value is stored as the upper two bytes
-/// of a float, which is accurate to half a percent. Times are step numbers since 1970.
+/// The history of one metric: the samples of the last hour and the averages of the last day. To save memory, only the upper two
+/// bytes of each float are stored, which is accurate to half a percent. A time is given as the number of sampling intervals
+/// (steps) since 1970.
 /// </summary>
 internal sealed class MetricRingBuffer
 {
@@ -33,7 +34,8 @@ internal sealed class MetricRingBuffer
     public bool IsEmpty => !_day.AsSpan().ContainsAnyExcept(NoValue);
 
     /// <summary>
-    /// Clears the steps between two times, so that old values do not appear as new ones. Also handles a clock that was set back.
+    /// Clears the buffer slots between two times, so that old values in the ring buffer are not mistaken for new ones. Also
+    /// handles a clock that was set back.
     /// </summary>
     public void Advance(long from, long to)
     {

@@ -85,7 +85,8 @@ internal sealed class MetricSampler(
         }
         catch (Exception failure) when (failure is DriverException or GuardLostException or OperationCanceledException)
         {
-            // The node's own metrics are still sampled.
+            // The instances cannot be listed, so their metrics are skipped this time. The metrics of the node itself are still
+            // sampled.
             session.Context.Logger.LogDebug("The instances of this node cannot be measured now: {Reason}", failure.Message);
             return [];
         }
@@ -145,8 +146,8 @@ internal sealed class MetricSampler(
             );
 
     /// <summary>
-    /// Uses a dedicated thread, because reading disks and processes is slow and the pool is small. A recurring failure is logged
-    /// as a warning only once.
+    /// Runs the action on a dedicated thread, because reading disk and process statistics is slow and the thread pool is small. A
+    /// recurring failure is logged as a warning only once.
     /// </summary>
     private Task OnThreadAsync(Action action) =>
         Task.Factory.StartNew(

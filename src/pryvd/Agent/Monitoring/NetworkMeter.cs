@@ -10,8 +10,8 @@ internal sealed class NetworkMeter(ProcFile files)
     private const int SentBytesColumn = 8;
 
     /// <summary>
-    /// Network namespaces that were already counted in this sampling round. Several processes may share a namespace, and the
-    /// host's namespace is not attributed to any instance.
+    /// The network namespaces whose traffic was already counted in the current sample. Several processes may share a namespace,
+    /// and its traffic must be counted only once. Traffic in the host's namespace is not counted for any instance.
     /// </summary>
     private readonly HashSet<ulong> _counted = [];
 

@@ -9,11 +9,13 @@ internal sealed class Rates
     private Dictionary<(string Of, MetricKind Measure), (double Counter, long Timestamp)> _now = [];
     private (long? Before, long? Now) _roundStarts;
 
-    /// <summary>Starts a sampling pass. Drops the counters that were not sampled in the previous pass.</summary>
+    /// <summary>Starts a new sample of all counters. Forgets the counters that were missing from the previous sample.</summary>
     public void StartRound() => (_before, _now, _roundStarts) = (_now, [], (_roundStarts.Now, Stopwatch.GetTimestamp()));
 
     /// <summary>Records a counter value and returns its rate.</summary>
-    /// <param name="key">Identifies the counter's owner. A counter that resets needs a new key.</param>
+    /// <param name="key">
+    /// Identifies what the counter measures, such as a process. If the counter is reset, the caller must use a new key.
+    /// </param>
     /// <returns>The rate per second, or NaN for the first sample or an unknown value.</returns>
     public double PerSecond(string key, MetricKind measure, double counter)
     {
@@ -25,7 +27,8 @@ internal sealed class Rates
     }
 
     /// <summary>
-    /// Returns the rate of a counter, assuming that a counter seen for the first time was 0 in the previous sampling round.
+    /// Records a counter value and returns its rate per second. A counter that is seen for the first time is assumed to have been
+    /// 0 at the previous sample.
     /// </summary>
     public double PerSecondFromZero(string key, MetricKind measure, double counter)
     {

@@ -110,7 +110,8 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
         }
         catch (GuardException failure)
         {
-            // The containers keep their last known addresses. The agent reports an engine that does not answer.
+            // The container engine did not answer, so the containers keep their last known addresses. The failure is logged only
+            // at debug level, because the agent already reports an unresponsive engine.
             session.Context.Logger.LogDebug("The containers of this node could not be listed: {Reason}", failure.Message);
         }
 

@@ -4,12 +4,12 @@ using Pryvd.Network;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>Writes the names of the private network into the hosts file of the machine or of a container.</summary>
+/// <summary>Writes the private network's host names into the hosts file of the machine or of a container.</summary>
 internal static class HostsFile
 {
     public const string MachinePath = "/etc/hosts";
 
-    /// <summary>A container can write its own hosts file, so the size is checked.</summary>
+    /// <summary>Maximum size of a hosts file. The limit is needed because a container can write to its own hosts file.</summary>
     private const int MaxBytes = 64 << 20;
 
     /// <summary>

@@ -7,8 +7,8 @@ using Pryvd.Network;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>
-/// Probes the tunnel to another node. The remote kernel rejects each probe, and the rejection serves as the reply. Probing
-/// therefore needs neither privileges on this node nor a daemon on the other node.
+/// Tests whether the WireGuard tunnel to another node works. The other node's kernel rejects each probe packet, and this
+/// rejection serves as the reply. Probing therefore needs neither privileges on this node nor a running daemon on the other node.
 /// </summary>
 internal static class LinkProbe
 {

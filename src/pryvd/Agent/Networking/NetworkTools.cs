@@ -6,7 +6,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>A change of the node's network failed. The message gives the cause.</summary>
+/// <summary>Changing the node's network configuration failed. The exception message states the cause.</summary>
 internal sealed class NetworkException(string message) : Exception(message);
 
 /// <summary>

@@ -8,21 +8,24 @@ using Pryvd.Network;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>Sets up the node's WireGuard interface, its peers, and the mirror.</summary>
+/// <summary>
+/// Sets up the node's WireGuard interface and its peers. Also sets up the veth pair (the "mirror") through which the node reaches
+/// its own instances.
+/// </summary>
 internal sealed class Tunnel(NetworkTools tools)
 {
     private const string UserspaceProgram = "wireguard-go";
 
     /// <summary>
-    /// MAC address for both ends of the mirror interface pair. ARP is disabled, and the shared address lets each end accept the
-    /// other's frames.
+    /// The MAC address of both ends of the veth pair through which the node reaches its own instances. ARP is disabled on the
+    /// pair. Because both ends have the same address, each end still accepts the other's frames.
     /// </summary>
     private const string MirrorMac = "02:70:72:79:76:64";
 
     private const int PeersPerCommand = 100;
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The peers that the interface has, by key.</summary>
+    /// <summary>The peers that are currently configured on the WireGuard interface, by public key.</summary>
     private readonly Dictionary<string, (WireGuardPeer Peer, IPAddress? Address)> _peers = new(StringComparer.Ordinal);
 
     private string KeyPath => Path.Combine(tools.Folder, "private.key");
@@ -73,7 +76,8 @@ internal sealed class Tunnel(NetworkTools tools)
             await CreateAsync(cancel);
         }
 
-        // The key is passed on standard input, because some distributions confine wg to its own configuration folder.
+        // The private key is passed on standard input, because some distributions allow wg to read files only from its own
+        // configuration folder.
         var port = plan.Network.Port.ToString(CultureInfo.InvariantCulture);
         var key = await File.ReadAllTextAsync(KeyPath, cancel);
         await tools.RunAsync(["wg", "set", Ruleset.Tunnel, "private-key", "/dev/stdin", "listen-port", port], cancel, key);
@@ -93,7 +97,8 @@ internal sealed class Tunnel(NetworkTools tools)
         );
         await tools.RunAsync(["ip", "-batch", "-"], cancel, script);
 
-        // Existing peers are recorded without settings, so that the next update rewrites or removes each of them.
+        // Records the peers that the interface already has, but not their settings. The next update then treats each peer as
+        // changed, and rewrites or removes it.
         _peers.Clear();
         foreach (var peer in Lines(await tools.RunAsync(["wg", "show", Ruleset.Tunnel, "peers"], cancel)))
         {
@@ -194,8 +199,9 @@ internal sealed class Tunnel(NetworkTools tools)
         var program = NetworkTools.Find(UserspaceProgram)
             ?? throw new NetworkException($"the kernel has no WireGuard ({error}); install the package {UserspaceProgram}");
 
-        // Starts the program detached, because it must outlive this command and the guard. setsid creates a new Unix session, and
-        // env -i removes the variable that the guard uses to find a command's processes.
+        // Starts the program detached, because it must outlive this command and the guard process. setsid creates a new Unix
+        // session. env -i removes the environment variable by which the guard would recognize the program as part of this
+        // command.
         await tools.RunAsync(["setsid", "--wait", "env", "-i", program, Ruleset.Tunnel], cancel);
     }
 

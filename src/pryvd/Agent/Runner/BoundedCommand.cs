@@ -23,8 +23,8 @@ internal sealed record CommandOutcome(int? ExitCode, string Output)
 }
 
 /// <summary>
-/// A short command of a component or plugin, with limits on time and output. At the timeout, the command and all its child
-/// processes are killed. It runs through the driver, or as a child of this daemon if no driver can run it.
+/// Runs a short command of a component or plugin, with limits on its time and output. At the timeout, the command and all its
+/// child processes are killed. The command runs through the process driver, or as a child of this daemon if no driver can run it.
 /// </summary>
 internal sealed record BoundedCommand(
     IReadOnlyList<string> Command,
@@ -52,8 +52,8 @@ internal sealed record BoundedCommand(
     public string? User { get; init; }
 
     /// <summary>
-    /// Cleanup callback that releases the resources of a streamed command. If the command succeeded, the callback's result
-    /// replaces the command's exit status.
+    /// Callback that releases the resources of a command whose input or output is streamed. If the command itself succeeded, the
+    /// exit code from the callback is reported as the command's result.
     /// </summary>
     public Func<Task<(int ExitCode, string LastWords)>>? Release { get; init; }
 
@@ -76,7 +76,9 @@ internal sealed record BoundedCommand(
     private bool CapturesBothStreams => IncludesStderr || OutputFile is not null;
 
     /// <exception cref="System.ComponentModel.Win32Exception">The command cannot be started.</exception>
-    /// <exception cref="DriverException">The command cannot be started, or was lost with its driver.</exception>
+    /// <exception cref="DriverException">
+    /// The command cannot be started, or the driver failed while the command was running.
+    /// </exception>
     public async Task<CommandOutcome> RunAsync(CancellationToken cancel) =>
         (Driver is null ? null : await RunAsync(Driver, cancel)) ?? await RunAsChildAsync(cancel);
 
@@ -138,8 +140,9 @@ internal sealed record BoundedCommand(
     }
 
     /// <summary>
-    /// Runs the command as a child of this daemon. Each stream is closed when the corresponding stream of the process closes.
-    /// Until 0.6: needed because a 0.1 guard may still be running after an upgrade and cannot run commands.
+    /// Runs the command as a child of this daemon. Each given stream is closed when the corresponding stream of the process
+    /// closes. Until 0.6: this fallback is needed because a version 0.1 guard, which cannot run commands, may still be running
+    /// after an upgrade.
     /// </summary>
     /// <returns>The exit code, or null if the command was killed at its timeout.</returns>
     public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)
@@ -181,7 +184,8 @@ internal sealed record BoundedCommand(
             }
             catch (Exception end) when (end is IOException or OperationCanceledException)
             {
-                // The input or the output stream was closed. Disposing both streams passes the closure on to the other side.
+                // One of the two streams was closed, or the copy was cancelled. Both streams are disposed, so that the other side
+                // also sees the end of the stream.
             }
         }
     }

@@ -79,8 +79,8 @@ internal static class DataDecisionHandler
     }
 
     /// <summary>
-    /// Whether the folder is the instance's intact data folder, and the start is blocked only because no leader has verified the
-    /// disk.
+    /// Whether the given folder is the instance's intact data folder, and the instance is waiting only for a leader to confirm
+    /// that this node's disk is not outdated.
     /// </summary>
     private static bool IsUnverifiedHome(AgentContext context, Assignment assignment, string folder)
     {

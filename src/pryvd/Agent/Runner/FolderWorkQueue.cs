@@ -16,7 +16,9 @@ internal sealed class FolderWorkQueue : IDisposable
     /// <summary>Reserves the next position in an instance's queue.</summary>
     /// <param name="key">Identifies the instance.</param>
     /// <param name="work">Starts after all earlier work for the instance has finished.</param>
-    /// <returns>A function that waits for the reserved position and runs the work.</returns>
+    /// <returns>
+    /// A function that waits until all earlier operations for the instance have finished, and then runs the operation.
+    /// </returns>
     public Func<Task> Enqueue(string key, Func<Task> work)
     {
         var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

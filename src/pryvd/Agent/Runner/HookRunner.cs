@@ -15,7 +15,8 @@ namespace Pryvd.Agent.Runner;
 internal sealed record HookOutcome(string? Error, string Output);
 
 /// <summary>
-/// Runs the hooks of instances on this node, either in the instance's container or with its user, folder and environment.
+/// Runs the hooks of instances on this node. A hook runs either inside the instance's container, or on the host with the
+/// instance's Unix user, folder and environment.
 /// </summary>
 /// <param name="state">Returns the current cluster state.</param>
 /// <param name="self">Returns the current description of this node.</param>

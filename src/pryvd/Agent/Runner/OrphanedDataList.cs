@@ -2,7 +2,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The orphaned data that this node has found, shared with the code that reports it to operators.</summary>
+/// <summary>
+/// The data folders that instances have left behind on this node. The agent fills the list, and the code that warns operators
+/// reads it.
+/// </summary>
 internal sealed class OrphanedDataList
 {
     private volatile IReadOnlyList<NodeWarning> _all = [];

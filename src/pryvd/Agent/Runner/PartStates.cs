@@ -26,8 +26,8 @@ internal static class PartStates
             .ToHashSet();
         var treeUsage = new ProcessTreeMeter(files).Read(rootPids);
 
-        // Rounded to seconds, because the two clocks are not read at the same instant and repeated queries should return the same
-        // time.
+        // Rounds the boot time to whole seconds, so that repeated queries return the same value. The boot time is computed from
+        // two clocks, which are not read at exactly the same instant.
         var bootedMs =
             (context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
         return new ReadPartsReply

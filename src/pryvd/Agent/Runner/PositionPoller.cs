@@ -45,8 +45,8 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     }
 
     /// <summary>
-    /// Whether to poll a replica's position. A primary that was stopped for a role change is polled too, because its successor
-    /// must catch up to that position.
+    /// Whether to poll a replica's replication position. A primary that was stopped for a role change is polled too, because the
+    /// new primary must first catch up to the old primary's position.
     /// </summary>
     private static bool ShouldPoll(ClusterState state, Assignment copy) =>
         copy.Role != InstanceRole.Alone
@@ -118,7 +118,8 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            // The hook timed out. A replica without a position cannot be promoted.
+            // The 'position' hook timed out, so the replica's replication position is unknown. The replica cannot be promoted to
+            // primary until its position is known.
         }
 
         await post(

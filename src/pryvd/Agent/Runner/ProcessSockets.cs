@@ -4,8 +4,8 @@ using Pryvd.Agent.Core;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Reads the TCP sockets in a process's network namespace. A test connection cannot show whether a container is listening,
-/// because the container engine's proxy always accepts connections to a published port.
+/// Reads the TCP sockets in a process's network namespace, to find out whether the process is listening. A test connection would
+/// not work for a container, because the container engine's proxy always accepts connections to a published port.
 /// </summary>
 internal static class ProcessSockets
 {

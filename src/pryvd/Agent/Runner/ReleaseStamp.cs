@@ -6,12 +6,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Records in the data folder's marker file which component version has run on the data. The marker is copied with the data, so
-/// after a restore it shows whether the 'release' hook must run again.
+/// Records in the data folder's marker file which component version has run on the data. The marker file is copied together with
+/// the data. After a restore, it therefore shows whether the 'release' hook must run again.
 /// </summary>
 internal static class ReleaseStamp
 {
-    /// <summary>Whether the hook's component version has already run on this data, which makes the hook unnecessary.</summary>
+    /// <summary>
+    /// Whether the component version that the 'release' hook belongs to has already run on the instance's current data. If so,
+    /// the hook can be skipped.
+    /// </summary>
     public static bool IsCurrent(AgentPaths paths, Assignment hook) =>
         hook.Spec.KeepsData && HomeMarker.TryRead(paths.Home(hook.Instance))?.Released == StampOf(hook);
 

@@ -10,9 +10,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Detects that this node was removed from the cluster, which may then run the node's instances elsewhere. A peer must confirm
-/// the removal by reading the latest cluster state with a quorum. A rejected or unanswered request is not proof, so a partitioned
-/// node keeps running. A node that is in contact with a leader also keeps running.
+/// Detects that this node was removed from the cluster, in which case the cluster may run this node's instances elsewhere. A peer
+/// must confirm the removal by reading the latest cluster state with a quorum. A rejected or unanswered request does not count as
+/// confirmation, so a partitioned node keeps its instances running. So does a node that is in contact with a leader.
 /// </summary>
 internal sealed class RemovalDetector
 {

@@ -7,13 +7,15 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Cleans up a machine that was removed from the cluster. Data of instances that now run elsewhere is listed in the machine's
-/// status and deleted after a retention period. Data that exists nowhere else is retained. The period is measured in hours of
-/// daemon uptime, not by the wall clock. The count restarts each time an instance appears on another node, because the instance
-/// may have lost its data there.
+/// Cleans up a machine that was removed from the cluster. Data of instances that now run on other nodes is listed in the
+/// machine's status and deleted after a retention period. Data that exists nowhere else is kept. The retention period is measured
+/// in hours of daemon uptime, not by the wall clock. The period starts again whenever another instance is found running
+/// elsewhere, because that instance may be missing its latest data.
 /// </summary>
 /// <param name="catalog">The instance data on this machine.</param>
-/// <param name="countFile">Stores the hours of uptime and the instances that they apply to.</param>
+/// <param name="countFile">
+/// Path of the file that stores the elapsed hours of the retention period, and the instances for which they are counted.
+/// </param>
 internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
 {
     /// <summary>Deletes the data folders whose retention has expired.</summary>

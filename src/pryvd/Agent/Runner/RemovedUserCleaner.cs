@@ -11,10 +11,10 @@ namespace Pryvd.Agent.Runner;
 
 /// <summary>
 /// Deletes the leftover data of users who were removed from an instance. Such data remains if the instance was restored from an
-/// older copy or was offline during the removal. The progress of the cleanup is recorded in the data folder's marker file, which
-/// is copied along with the data.
+/// older copy or was offline during the removal. The cleanup records its progress in the data folder's marker file, so the
+/// progress is copied together with the data.
 /// </summary>
-/// <param name="userLocks">Serializes the hooks for each user.</param>
+/// <param name="userLocks">Ensures that only one hook at a time runs for each user.</param>
 /// <param name="logger">Receives warnings when a user's data is lost.</param>
 internal sealed class RemovedUserCleaner(
     StateStore store,
@@ -50,8 +50,8 @@ internal sealed class RemovedUserCleaner(
         && !TryMarkClean(assignment.Instance.Parent);
 
     /// <summary>
-    /// Marks the data folder as clean if it contains no data of removed users. This prevents users created later from being
-    /// mistaken for removed users.
+    /// If the data folder contains no data of removed users, records this fact in its marker file. Without the record, users who
+    /// are created later could be mistaken for removed users.
     /// </summary>
     /// <returns>Whether the folder is clean.</returns>
     /// <exception cref="IOException">The marker cannot be read or written.</exception>
@@ -116,9 +116,13 @@ internal sealed class RemovedUserCleaner(
     /// Checks a running instance for data of removed users. Runs periodically, because a node that was offline during a removal
     /// learns of the removal late.
     /// </summary>
-    /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
+    /// <param name="mayHaveNewUsers">
+    /// Whether users may have been added to the instance. If true, the data folder's marker file is rewritten.
+    /// </param>
     /// <param name="suspend">Takes the instance out of service until the data is deleted.</param>
-    /// <returns>An error; an empty string if nothing is left to do; or null while the cleanup is pending.</returns>
+    /// <returns>
+    /// An error message if the cleanup failed, an empty string if it is complete, or null if it is still pending.
+    /// </returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public async Task<string?> ReconcileAsync(
         Assignment assignment,
@@ -146,7 +150,7 @@ internal sealed class RemovedUserCleaner(
 
         MarkServing(assignment.Instance, position, mayHaveNewUsers);
 
-        // Only a primary can delete user data. A follower checks again if it is promoted.
+        // Only the primary replica can delete user data. A follower repeats this check if it becomes the primary.
         if (!isPrimary)
         {
             return "";
@@ -160,9 +164,11 @@ internal sealed class RemovedUserCleaner(
         $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved away; {assignment.Instance.Component} has no delete hook, so delete that data manually";
 
     /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
-    /// <param name="marker">Supplies the age of the data. Null if the age is unknown.</param>
-    /// <returns>The reason why the data must not be used, or else a notice about reused user names. Both are empty if there is
-    /// nothing to report.</returns>
+    /// <param name="marker">The data's marker file, which records how old the data is. Null if the age is unknown.</param>
+    /// <returns>
+    /// Two messages. Problem explains why the data must not be used. If there is no problem, Notice may warn about reused user
+    /// names. Both are empty if there is nothing to report.
+    /// </returns>
     public (string Problem, string Notice) Check(Assignment assignment, HomeMarker? marker)
     {
         var homeUsers = UsersOf(
@@ -217,7 +223,10 @@ internal sealed class RemovedUserCleaner(
             );
     }
 
-    /// <summary>Creates the marker for a data folder whose date an operator has specified.</summary>
+    /// <summary>
+    /// Creates the marker file content for a data folder, given the time of the data as stated by an operator. Users who were
+    /// removed before that time are assumed to be absent from the data.
+    /// </summary>
     /// <param name="time">The date of the data, in cluster time.</param>
     public HomeMarker MarkerAsOf(Assignment assignment, DateTimeOffset time) =>
         HomeMarker.Create(State.Cluster!.Id, assignment, time) with
@@ -230,7 +239,9 @@ internal sealed class RemovedUserCleaner(
         };
 
     /// <summary>Records in the marker that the data folder no longer contains data of removed users.</summary>
-    /// <param name="position">The value of <see cref="CurrentPosition"/> from before the component was queried.</param>
+    /// <param name="position">
+    /// The value that <see cref="CurrentPosition"/> had before the component was queried for its users.
+    /// </param>
     /// <exception cref="IOException">The write failed.</exception>
     public void MarkClean(InstanceId instance, string position)
     {
@@ -241,12 +252,17 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Advances the cleanup position in the marker file past removed users whose data is already deleted. Stops at the first user
-    /// whose data is still retained for a job. Called when <see cref="FindInHome"/> finds no users.
+    /// Updates the data folder's marker file to record which removed users no longer have data in the folder. The recorded log
+    /// position stops before the first removed user whose data a job still retains. Called when <see cref="FindInHome"/> finds no
+    /// users to delete.
     /// </summary>
-    /// <param name="position">The value of <see cref="CurrentPosition"/> from before that call.</param>
-    /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
-    /// <returns>Whether the marker now covers all removed users.</returns>
+    /// <param name="position">
+    /// The value that <see cref="CurrentPosition"/> had before the folder was checked for removed users.
+    /// </param>
+    /// <param name="mayHaveNewUsers">
+    /// Whether users may have been added to the instance. If true, the data folder's marker file is rewritten.
+    /// </param>
+    /// <returns>Whether the marker file now records every removed user as deleted.</returns>
     private bool AdvanceMarker(InstanceId instance, string position, bool mayHaveNewUsers)
     {
         if (UsersOf(instance) is not { } homeUsers)
@@ -254,8 +270,8 @@ internal sealed class RemovedUserCleaner(
             return true;
         }
 
-        // Recently removed users are skipped, because their data may still be present: a move retains the data for a while, and
-        // 'user remove' leaves it in place.
+        // Skips recently removed users, because their data may still be in the folder. Moving a user keeps the old data for a
+        // while, and 'user remove' does not delete the data.
         var settledMs = State.TimeMs - SettledAfterMs;
         var settled = homeUsers.Removed.TakeWhile(user => user.TimeMs < settledMs && !IsRetainedByJob(user)).ToList();
         Write(
@@ -272,7 +288,9 @@ internal sealed class RemovedUserCleaner(
     /// </summary>
     /// <param name="position">The value of <see cref="CurrentPosition"/> from before the call of
     /// <see cref="HasReusedNames"/>.</param>
-    /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
+    /// <param name="mayHaveNewUsers">
+    /// Whether users may have been added to the instance. If true, the data folder's marker file is rewritten.
+    /// </param>
     private void MarkServing(InstanceId instance, string position, bool mayHaveNewUsers)
     {
         if (UsersOf(instance) is { } homeUsers)
@@ -314,8 +332,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Finds removed users with the 'users' hook when the cluster no longer stores their names. Each listed user that the cluster
-    /// does not assign to this instance counts as removed.
+    /// Finds removed users whose names the cluster no longer stores. The component's 'users' hook lists the users that have data
+    /// in the instance. Any listed user that the cluster does not assign to this instance counts as removed.
     /// </summary>
     private async Task<string?> ListAsync(
         Assignment assignment,
@@ -354,7 +372,8 @@ internal sealed class RemovedUserCleaner(
 
     private HomeUsers UsersOf(InstanceId instance, HomeMarker marker)
     {
-        // No job deletes users from a clone, so it is always checked like restored data, against the users of its original.
+        // A clone starts with a copy of another instance's data, and no job deletes removed users from it. A clone is therefore
+        // always treated as restored data, and is checked against the users of the original instance.
         var (users, first) = (store.Users, Clones.OriginOf(State, instance).First);
         return new HomeUsers(
             first == instance.First ? marker : marker with { IsReturned = true },
@@ -365,8 +384,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Writes the marker if necessary. To save disk writes, the marker is updated only when users are added or removed, when its
-    /// restored flag changes, or when a name was reused.
+    /// Writes the data folder's marker file if necessary. To save disk writes, the file is written only if users were added or
+    /// removed, if the flag for restored data has changed, or if a new user has the name of a removed user.
     /// </summary>
     private void Write(InstanceId instance, HomeUsers homeUsers, HomeMarker next, bool mayHaveNewUsers = false)
     {

@@ -7,8 +7,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Counts the unexpected exits of this node's instances during the last day. Stored as one value in local.db, so that it survives
-/// daemon restarts. Sent to the leader with each report, and not replicated.
+/// Counts the unexpected exits of this node's instances during the last day. The counts are stored as one value in local.db, so
+/// that they survive daemon restarts. They are sent to the leader with each report, but are not replicated.
 /// </summary>
 internal sealed partial class RestartHistory(LocalStore store, TimeProvider clock)
 {
@@ -125,8 +125,8 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     }
 
     /// <summary>
-    /// Returns the entries to save, or null if nothing has changed. One thread saves for all, including exits that other threads
-    /// record during the save.
+    /// Returns the entries to write to disk, or null if nothing has changed. Only one thread writes at a time. That thread also
+    /// writes the exits that other threads record while it is writing.
     /// </summary>
     private List<Entry>? TakeChanges()
     {

@@ -9,7 +9,8 @@ namespace Pryvd.Agent.Runner;
 internal static class RoleHooks
 {
     /// <summary>
-    /// Upper bound for a regular lease. An expiry time beyond this bound means that shortening the lease failed.
+    /// The longest time that a normal lease can last. If a lease expires later than this, the attempt to shorten the lease has
+    /// failed.
     /// </summary>
     private const long MaxLeaseMs = 3_600_000;
 

@@ -23,7 +23,7 @@ internal sealed class UserLister(HookRunner hooks)
             var since = new Dictionary<string, string> { [InstanceVariables.Since] = last };
             var outcome = await hooks.RunAsync(assignment, HookNames.Users, since, readsOutput: true, cancel);
 
-            // Output that is too long is truncated within a line, so the incomplete line is dropped.
+            // If the hook's output was too long, it was cut off in the middle of a line. That incomplete last line is dropped.
             var names = outcome
                 .Output[..(outcome.Output.LastIndexOf('\n') + 1)]
                 .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

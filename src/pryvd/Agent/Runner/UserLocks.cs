@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Allows only one hook at a time per user and instance, so that a cancelled hook finishes before its rollback starts. Otherwise
-/// the 'freeze' hook could run after the 'thaw' hook and leave the user frozen forever.
+/// Allows only one hook at a time for each user of an instance. A cancelled hook therefore finishes before the hook that undoes
+/// it starts. Without this lock, a cancelled 'freeze' hook could finish after the 'thaw' hook and leave the user frozen forever.
 /// </summary>
 internal sealed class UserLocks
 {

@@ -23,8 +23,8 @@ internal sealed partial class WorkJournal(LocalStore store)
     public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail);
 
     /// <summary>
-    /// Ids of the job steps that are currently assigned to this node. Their entries are never dropped, so that the steps are not
-    /// repeated.
+    /// Ids of the job steps that are currently assigned to this node. The journal always keeps the entries for these steps, so
+    /// that the steps are not run twice.
     /// </summary>
     public IReadOnlySet<string> Wanted { get; set; } = new HashSet<string>(StringComparer.Ordinal);
 

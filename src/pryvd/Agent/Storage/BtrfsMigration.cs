@@ -12,25 +12,29 @@ using Pryvd.Snapshots;
 namespace Pryvd.Agent.Storage;
 
 /// <summary>
-/// Moves a node's homes folder to a new Btrfs file system, on a disk or in an image file. The previous folder is deleted only
-/// when the copy has been verified and mounted in its place. All methods throw <see cref="IOException"/> on failure.
+/// Moves the folder that holds all instance data on a node (<c>homes</c>) to a new Btrfs file system, on a disk or in an image
+/// file. The old folder is deleted only after the copy has been verified and mounted in its place. All methods throw
+/// <see cref="IOException"/> on failure.
 /// </summary>
-/// <param name="paths">The paths of a data folder whose lock the caller holds.</param>
+/// <param name="paths">The paths in pryvd's data folder. The caller must hold the lock on that folder.</param>
 /// <param name="device">An empty disk or partition, or null for an image file.</param>
 /// <param name="imageBytes">The size of the image file.</param>
 internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imageBytes)
 {
     public const string SystemFstab = "/etc/fstab";
 
-    /// <summary>Space reserved for Btrfs metadata, and on the underlying disk for the node's log and state.</summary>
+    /// <summary>
+    /// Spare space in bytes. This much is reserved for Btrfs metadata, and this much stays free on the underlying disk for the
+    /// node's log and state.
+    /// </summary>
     private const long SpareBytes = 256L << 20;
 
     private const int MaxNamedProcesses = 5;
     private const int MaxErrorLength = 500;
 
     /// <summary>
-    /// Mount options. nodatacow overwrites files in place between snapshots, which databases need. If the mount fails, the
-    /// systemd options keep pryvd from starting but let the machine boot.
+    /// Mount options for the Btrfs file system. With nodatacow, files are overwritten in place between snapshots, which databases
+    /// need. The systemd options ensure that if the mount fails, the machine still boots but pryvd does not start.
     /// </summary>
     private const string Options =
         "noatime,nodatacow,user_subvol_rm_allowed,nofail,x-systemd.required-by=pryvd.service,x-systemd.before=pryvd.service,"
@@ -57,7 +61,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
     private string MountOptions => device is null ? $"{ImageOptions},{Options}" : Options;
 
-    /// <summary>Checks what can be checked without a change.</summary>
+    /// <summary>Checks the preconditions of the migration without changing anything.</summary>
     public void Check()
     {
         Require(Libc.EffectiveUser() == 0, "Only root can create and mount a file system. Run the command with sudo.");
@@ -129,7 +133,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
     }
 
-    /// <summary>Writes white space, backslashes and '#' as fstab requires.</summary>
+    /// <summary>Escapes white space, backslashes and '#' in a path, as fstab requires.</summary>
     private static string Escape(string path) =>
         string.Concat(
             path.Select(letter =>
@@ -300,8 +304,9 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
     }
 
     /// <summary>
-    /// Replaces the previous folder with the new mount. The folder is renamed before fstab is changed. After a crash, instances
-    /// therefore never write to a folder that the mount would hide at the next boot.
+    /// Replaces the old folder with the mount of the new file system. The old folder is renamed before fstab is changed.
+    /// Otherwise, after a crash between the two steps, instances could write to the old folder, and the mount would hide their
+    /// data at the next boot.
     /// </summary>
     private void Switch()
     {

@@ -22,7 +22,7 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
     private SafeFileHandle? _file;
     private FileStat? _opened;
 
-    /// <summary>The instance's folder. Files outside it are never truncated.</summary>
+    /// <summary>The instance's folder. A log file outside this folder is never truncated.</summary>
     public string Folder { get; init; } = Path.GetDirectoryName(path)!;
 
     /// <summary>The end of the last complete line that was read.</summary>
@@ -132,8 +132,8 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
         new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "";
 
     /// <summary>
-    /// Truncates the log. Called only for a regular file with one hard link, so that a link cannot cause another file to be
-    /// truncated.
+    /// Truncates the log file. Called only for a regular file with exactly one hard link, so that the log's writer cannot use a
+    /// link to get another file truncated.
     /// </summary>
     private void Truncate()
     {

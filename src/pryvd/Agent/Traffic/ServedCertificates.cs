@@ -18,7 +18,8 @@ namespace Pryvd.Agent.Traffic;
 internal sealed class ServedCertificates
 {
     /// <summary>
-    /// Warn only when less than a fifth of the certificate's lifetime remains. Automatic renewal happens before that.
+    /// A warning is raised when less than one fifth of a certificate's lifetime remains. Automatic renewal should have replaced
+    /// the certificate before then.
     /// </summary>
     private const int LifetimeDivisor = 5;
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(21);

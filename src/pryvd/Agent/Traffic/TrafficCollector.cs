@@ -163,7 +163,7 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
         }
         catch (JsonException)
         {
-            // Damaged checkpoints are ignored, because only metrics depend on them.
+            // The saved read positions are damaged. Ignore them, because only traffic metrics depend on them.
             return [];
         }
     }

@@ -16,8 +16,10 @@ internal sealed class TrafficNames
     private readonly Dictionary<string, string> _hosts;
     private readonly Dictionary<string, string> _instances = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <param name="addresses">Resolved addresses of nodes that are advertised by host name, because proxies may log either
-    /// form.</param>
+    /// <param name="addresses">
+    /// The resolved IP addresses of the nodes whose address is a host name. A proxy may log either the host name or the IP
+    /// address.
+    /// </param>
     public TrafficNames(ClusterState state, IReadOnlyDictionary<string, IPAddress> addresses)
     {
         _hosts = RouteTable

@@ -2,7 +2,10 @@ using Pryv.V1;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>The counters of one series: totals since the daemon started, and the last minute in ten-second slices.</summary>
+/// <summary>
+/// The request counters of one metric series. Holds the totals since the daemon started, and the counts for the last minute in
+/// ten-second intervals.
+/// </summary>
 /// <param name="firstSeen">When the series was first seen. All times are from the same monotonic clock.</param>
 internal sealed class TrafficSeries(TimeSpan firstSeen)
 {
@@ -16,7 +19,7 @@ internal sealed class TrafficSeries(TimeSpan firstSeen)
     private readonly Bucket _total = new();
 
     /// <summary>Counts one request.</summary>
-    /// <param name="now">Null for an old request, which is only added to the totals.</param>
+    /// <param name="now">The current time. Null for a request that is not recent, which is then added only to the totals.</param>
     public void Add(AccessLine line, TimeSpan? now)
     {
         _total.Add(line);

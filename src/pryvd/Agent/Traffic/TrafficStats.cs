@@ -5,7 +5,10 @@ namespace Pryvd.Agent.Traffic;
 /// <summary>Request statistics of this node's proxies, by proxy, host and instance. Thread-safe.</summary>
 internal sealed class TrafficStats(TimeProvider clock)
 {
-    /// <summary>Beyond this limit, requests are counted without host and instance.</summary>
+    /// <summary>
+    /// Maximum number of metric series. When the limit is reached, requests that would need a new series are counted without
+    /// their host and instance.
+    /// </summary>
     public const int MaxSeries = 1_000;
 
     private readonly Lock _gate = new();

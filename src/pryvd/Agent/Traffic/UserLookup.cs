@@ -9,9 +9,9 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Maps a host name to the instance that stores that user's data, for the proxies on this node. Reads the local cluster state.
-/// Uses nginx's auth_request protocol on a Unix socket: <c>GET /HOST</c> returns 204 with the header <c>Home</c>, or 403 for an
-/// unknown user.
+/// Tells the proxies on this node which instance stores a user's data, given the user's host name. Answers from the local cluster
+/// state. Uses nginx's auth_request protocol on a Unix socket: <c>GET /HOST</c> returns 204 with the instance in the <c>Home</c>
+/// header, or 403 for an unknown user.
 /// </summary>
 internal sealed class UserLookup(ClusterSession session, string path)
 {
@@ -19,7 +19,7 @@ internal sealed class UserLookup(ClusterSession session, string path)
     private const int MaxConnections = 1_000;
     private const int Backlog = 4_096;
 
-    /// <summary>The workers of a proxy run as any user.</summary>
+    /// <summary>All Unix users may read and write the socket, because a proxy's worker processes may run as any user.</summary>
     private const UnixFileMode Everybody = (UnixFileMode)0b110_110_110;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
@@ -71,7 +71,7 @@ internal sealed class UserLookup(ClusterSession session, string path)
         }
         catch (Exception end) when (end is IOException or OperationCanceledException or StoreException)
         {
-            // The connection closes without a reply, which the proxy treats like a daemon that is down.
+            // The connection is closed without a reply. The proxy handles this in the same way as when the daemon is down.
         }
         finally
         {

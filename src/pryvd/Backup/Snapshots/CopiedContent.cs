@@ -109,8 +109,8 @@ internal sealed class CopiedContent
             {
                 RandomAccess.Write(to, block, at);
 
-                // After a short read, marks the block to be copied again. The source file was just truncated. If it regrows with
-                // zeros, the destination would otherwise keep its old data there.
+                // A short read means that the source file was just truncated. Mark the block to be copied again. Otherwise, if
+                // the source file grew again with zeros, the destination file would keep its old data in this block.
                 _blockHashes[number] = block.Length < size ? Unknown : hash;
             }
         }

@@ -4,8 +4,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup.Snapshots;
 
 /// <summary>
-/// Creates a point-in-time backup of a running instance. The files are copied to a local snapshot folder while the instance runs,
-/// with a final pass while the instance is frozen. The instance then resumes, and the snapshot folder is backed up.
+/// Creates a point-in-time backup of a running instance. First, the files are copied to a local snapshot folder while the
+/// instance runs. Then the instance is frozen, and the remaining changes are copied. Finally, the instance resumes and the
+/// snapshot folder is backed up.
 /// </summary>
 /// <param name="writer">Writes to the repository.</param>
 /// <param name="home">The instance's data folder.</param>
@@ -21,8 +22,8 @@ internal sealed class SnapshotBackup(
     private const int MaxLivePasses = 5;
 
     /// <summary>
-    /// Copy passes repeat until a pass finishes within this time. The final pass, during which the instance is frozen, takes
-    /// about as long.
+    /// Copying the changed files is repeated until one repetition finishes within this time. The instance is then frozen for a
+    /// final copy, which takes about as long.
     /// </summary>
     private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
@@ -68,8 +69,8 @@ internal sealed class SnapshotBackup(
                 return null;
             }
 
-            // Deletes the record of the last backup, which applies only to backups made from copied files. A Btrfs snapshot
-            // preserves inodes and change times, so restic detects the changed files by itself.
+            // Deletes this node's record of the last backup, which is needed only when the snapshot is made by copying files. A
+            // Btrfs snapshot preserves inodes and change times, so restic can detect changed files without the record.
             if (File.Exists(task.Before))
             {
                 DurableFile.Delete(task.Before);
@@ -133,13 +134,14 @@ internal sealed class SnapshotBackup(
         }
         catch (IOException)
         {
-            // Ignore the error, because the backup succeeded. Without the record, the next backup merely reads more files.
+            // The record of this backup could not be saved. Ignore the error, because the backup itself succeeded. Without the
+            // record, the next backup merely reads more files.
         }
 
         return (saved.Summary, "");
     }
 
-    /// <summary>Updates the snapshot folder, with a final pass while the instance is frozen.</summary>
+    /// <summary>Brings the snapshot folder up to date. The last changes are copied while the instance is frozen.</summary>
     /// <returns>Null if the snapshot is consistent; otherwise the reason why not.</returns>
     private async Task<string?> TakeAsync(TreeCopy tree, CancellationToken cancel)
     {

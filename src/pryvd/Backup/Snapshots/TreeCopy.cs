@@ -7,8 +7,8 @@ using Pryvd.Snapshots;
 namespace Pryvd.Backup.Snapshots;
 
 /// <summary>
-/// Keeps a destination folder in sync with a source folder, in repeated passes. Files that have been unchanged for a long time
-/// are hard-linked, so the time and space needed depend only on recent writes. Changes are detected by ctime.
+/// Keeps a destination folder in sync with a source folder. Each update copies the files whose ctime has changed. Files that have
+/// been unchanged for a long time are hard-linked instead of copied, so the time and space needed depend only on recent writes.
 /// </summary>
 /// <param name="source">The folder that the instance writes to.</param>
 /// <param name="copy">An empty private folder, preferably on the same file system.</param>
@@ -22,7 +22,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private static readonly TimeSpan ColdAge = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// Minimum disk space left free for the node's log and state. On a large disk, 10 % is left free for the workloads instead.
+    /// Minimum disk space that is left free for the node's log and state. On a large disk, 10 % of the disk is left free instead,
+    /// so that the instances can keep writing.
     /// </summary>
     private const long SpareBytes = 256L << 20;
 
@@ -45,18 +46,21 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private long _flushed;
     private long _freeBytes;
 
-    // Use at most a quarter of the memory, because the workloads need the rest.
+    // Limits the number of tracked files so that they use at most a quarter of the memory. The instances on this node need the
+    // rest.
     private readonly long _maxEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerEntry;
     private long _entries;
 
     /// <summary>
-    /// The path and inode hashes of the previous backup (see <see cref="Identities"/>). A newly copied file must not match any of
-    /// these hashes, or restic could skip the file.
+    /// The hashes of the path and inode of each file in the previous backup (see <see cref="Identities"/>). A newly copied file
+    /// must not have the same path and inode as in the previous backup, or restic could skip it as unchanged.
     /// </summary>
     public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
 
-    /// <param name="isFrozen">Whether writes are blocked. If not, the disk is flushed first, because writes to a memory-mapped
-    /// file update its timestamps again only after a flush.</param>
+    /// <param name="isFrozen">
+    /// Whether the instance's writes are blocked. If not, the disk is flushed first. Without a flush, further writes to a
+    /// memory-mapped file might not update its timestamps and would go unnoticed.
+    /// </param>
     /// <param name="cancel">Aborts the update; the next call continues it.</param>
     /// <exception cref="IOException">A file cannot be copied, or there is not enough space.</exception>
     public void Update(bool isFrozen, CancellationToken cancel)
@@ -87,9 +91,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>
-    /// Computes a hash of path and inode for each file in the snapshot. Restic skips a file whose path, inode, size and mtime
-    /// match the previous backup. A changed file can match too, because inodes are reused and memory-mapped writes may not change
-    /// size or mtime.
+    /// Computes a hash of the path and inode of each file in the snapshot. The hashes reveal changed files that restic could
+    /// wrongly skip. Restic skips a file whose path, inode, size and mtime are the same as in the previous backup. This can
+    /// happen to a changed file, because inode numbers are reused and memory-mapped writes may change neither size nor mtime.
     /// </summary>
     /// <returns>The hashes, and whether a copied file matches <see cref="SavedIdentities"/> and could be skipped by
     /// restic.</returns>
@@ -146,8 +150,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>
-    /// Returns whether a hard-linked file was modified. A ctime change together with a link count change is ignored, because it
-    /// only means that the source file was deleted.
+    /// Returns whether a hard-linked file was modified. A changed ctime is ignored if the link count has changed too, because
+    /// deleting the source file changes both without modifying the content.
     /// </summary>
     private static bool IsModified(DiskEntry? now, DiskEntry stat) =>
         now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
@@ -328,8 +332,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         }
 
         /// <summary>
-        /// Creates an empty file and returns its inode. Ensures that the inode differs from the inode at this path in the
-        /// previous backup.
+        /// Creates an empty file and returns its inode number. The number is guaranteed to differ from that of the file at the
+        /// same path in the previous backup, so that restic does not skip the file.
         /// </summary>
         private ulong Create(DiskFolder to, string name, string path)
         {
@@ -340,8 +344,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 return inode;
             }
 
-            // Removes the file in order to create it again with a different inode. The old inode cannot be reused, because the
-            // file is still open.
+            // Deletes the file and creates it again to get a different inode number. The file system cannot reuse the old number,
+            // because the deleted file is still open.
             to.Remove(name, isFolder: false);
             using var second = to.Write(name, isNew: true);
             return DiskFolder.StatHandle(second).Inode;

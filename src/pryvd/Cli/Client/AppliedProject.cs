@@ -9,15 +9,17 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// A compose project that is about to be applied, with the checks that protect its data. The project's record is stored in a
-/// variable of the component. Like the data, the record therefore survives the deletion of the component and is not changed by a
-/// rollback.
+/// A compose project that is about to be applied, with the checks that protect its data. The project record lists where the
+/// project came from and which data folders it uses. This record is stored in a variable of the component. Like the data itself,
+/// the record therefore survives the deletion of the component and is not changed by a rollback.
 /// </summary>
 internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
 {
     public const string RecordKey = "compose.project";
 
-    /// <summary>Returns the warning that the project replaces another one of the same name, or null.</summary>
+    /// <summary>
+    /// A warning that this compose project replaces a different project with the same name. Null if it does not.
+    /// </summary>
     private string? OriginWarning
     {
         get
@@ -40,8 +42,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
     }
 
     /// <summary>
-    /// Asks for confirmation before another project is replaced. Fails if services would start without their data, unless the
-    /// user has accepted that.
+    /// Asks the user for confirmation if this compose project would replace a different project with the same name. Fails if
+    /// services would start without their existing data, unless the user has accepted starting without it.
     /// </summary>
     /// <exception cref="CliException">Services would not see their data, or the user declined.</exception>
     public async Task ConfirmAsync(Call call, bool yes, bool withoutData)
@@ -67,7 +69,7 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         warnings.ToList().ForEach(warning => call.Terminal.Error.WriteLine($"warning: {Visible.Sanitize(warning)}"));
     }
 
-    /// <summary>Stores the record if it has changed.</summary>
+    /// <summary>Stores the record of the project's origin and data folders in the cluster, if the record has changed.</summary>
     public async Task SaveAsync(Call call)
     {
         var json = Write(Imported.Record);
@@ -84,7 +86,10 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         }
     }
 
-    /// <summary>Deletes the record of a project whose data has been deleted.</summary>
+    /// <summary>
+    /// Deletes the stored record of a compose project's origin and data folders. Called after the project's data has been
+    /// deleted.
+    /// </summary>
     public static async Task ForgetAsync(Call call, string component)
     {
         var request = new DeleteVarRequest { Scope = $"{VarScope.ForComponent(component)}", Key = RecordKey };
@@ -94,11 +99,11 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
-            // The component is not a compose project.
+            // There is no project record to delete, because the component was not imported from a compose project.
         }
     }
 
-    /// <exception cref="CliException">The record has been damaged.</exception>
+    /// <exception cref="CliException">The stored project record is damaged.</exception>
     public static ProjectRecord Read(Var record)
     {
         try

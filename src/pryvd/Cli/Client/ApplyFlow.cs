@@ -9,17 +9,19 @@ namespace Pryvd.Cli.Client;
 /// Applies component files or rolls back to a previous version: shows the plan, asks for confirmation, applies the change and
 /// waits until all instances are healthy.
 /// </summary>
-/// <param name="files">Contains no files for a rollback.</param>
+/// <param name="files">The component files to apply. Empty for a rollback.</param>
 /// <param name="previous">The version to roll back to, or null to apply files.</param>
 internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? previous = null)
 {
-    /// <summary>Time to wait for a node's report after a change that does not restart the instance.</summary>
+    /// <summary>How long to wait for a node to report the effect of a change that does not restart the instance.</summary>
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
 
     /// <param name="yes">Skips the confirmation.</param>
     /// <param name="isDetached">Returns without waiting for the instances.</param>
-    /// <param name="ifVersion">The version that the single component must have, or null for the version on which the plan was
-    /// based.</param>
+    /// <param name="ifVersion">
+    /// The version that the single component in the request must currently have for the change to be applied. If null, the
+    /// version on which the plan was based is required.
+    /// </param>
     public async Task Run(bool yes, bool isDetached, long? ifVersion)
     {
         var plan = await Plan();

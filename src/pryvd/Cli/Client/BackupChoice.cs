@@ -8,7 +8,10 @@ namespace Pryvd.Cli.Client;
 /// <summary>Selects a backup from the command-line options: the newest, one by id, or the newest up to a given time.</summary>
 internal sealed class BackupChoice
 {
-    /// <summary>A backup dated more than this far in the future was created with a wrong clock, and is selected last.</summary>
+    /// <summary>
+    /// A backup dated more than this far in the future was created with a wrong clock. Such a backup is chosen only if no other
+    /// backup matches.
+    /// </summary>
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
 
     public Option<string> From { get; } =

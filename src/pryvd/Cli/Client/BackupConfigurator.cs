@@ -7,8 +7,9 @@ using Pryvd.Cli.Verbs;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Stores the backup settings in the cluster, and then initializes the repository if necessary. In this order, rejected settings
-/// create no repository, and the cluster stores the key before anything is encrypted with it.
+/// Stores the backup settings in the cluster, and then initializes the repository if necessary. The order matters for two
+/// reasons. No repository is created if the cluster rejects the settings, and the cluster has stored the key before anything is
+/// encrypted with it.
 /// </summary>
 /// <param name="currentSettings">The previous settings by key, without JSON quotes.</param>
 internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, string> currentSettings)

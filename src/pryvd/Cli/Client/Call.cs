@@ -16,7 +16,8 @@ internal sealed class Call : IDisposable
     private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Commands that modify the machine that receives them. The CLI never falls back to another node for these commands.
+    /// Commands that modify the particular machine that receives them. If that machine is unreachable, the CLI never sends these
+    /// commands to another node instead.
     /// </summary>
     private static readonly string[] _oneMachineCommands = ["init", "join", "leave", "recover"];
 
@@ -124,7 +125,8 @@ internal sealed class Call : IDisposable
         new(deadline: timeout is { } bound ? (Terminal.Clock.GetUtcNow() + bound).UtcDateTime : null, cancellationToken: Stop);
 
     /// <summary>
-    /// Converts an exception to a CLI error, probing the socket or the daemon's status if that gives a better explanation.
+    /// Converts an exception to a CLI error. If the exception alone does not explain the failure, tests the socket or queries the
+    /// daemon's status to find the cause.
     /// </summary>
     public async Task<CliException> Explain(Exception e)
     {
@@ -206,8 +208,8 @@ internal sealed class Call : IDisposable
     }
 
     /// <summary>
-    /// Connects, then returns the time left for the call. The time spent connecting is deducted only from an explicit timeout. It
-    /// is not deducted from the default, because ssh can be slow.
+    /// Connects to the daemon, then returns the time left for the call. If the user gave a timeout, the time spent connecting is
+    /// deducted from it. The default timeout is not reduced, because connecting over ssh can be slow.
     /// </summary>
     private TimeSpan RemainingTimeout(TimeSpan otherwise)
     {

@@ -26,7 +26,8 @@ internal sealed class CallRetrier(TimeProvider clock, TimeSpan timeout, Cancella
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && lastFailure is not null)
             {
-                // The error that caused the retry is more informative than the timeout.
+                // The time is up. Throw the error from the last failed attempt, because it is more informative than a timeout
+                // error.
                 throw lastFailure;
             }
             catch (RpcException e) when (NextWait(e, attempt) is { } wait)

@@ -4,7 +4,10 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Starts clones and rehearsals, after telling the user what a clone can reach.</summary>
+/// <summary>
+/// Creates a clone of a component, or rehearses an update on a temporary clone. First tells the user what the clone will be able
+/// to reach over the network.
+/// </summary>
 internal sealed class CloneFlow(Call call, bool yes)
 {
     private const string Danger = "can send mail, and can reach production with the original's passwords";
@@ -47,7 +50,10 @@ internal sealed class CloneFlow(Call call, bool yes)
         return await JobStart.FollowAsync(call, reply, detach, description);
     }
 
-    /// <summary>Rehearses the update of each component that the files change, one after the other, until one fails.</summary>
+    /// <summary>
+    /// Tests the update of each changed component on a temporary clone. The components are tested one after another, until one
+    /// test fails.
+    /// </summary>
     /// <param name="template">The options that apply to every rehearsal.</param>
     public async Task RehearseAsync(ComponentFiles files, CreateCloneRequest template, bool detach)
     {
@@ -72,7 +78,8 @@ internal sealed class CloneFlow(Call call, bool yes)
             return;
         }
 
-        // A changed secret of a compose project gets a new key, which the running version does not use.
+        // Uploading the artifacts and secrets does not affect the running version. A changed secret of a compose project is
+        // stored under a new variable name, which the running version does not use.
         await new ArtifactUpload(call).Upload(files.Uploads);
         await files.Secrets.UploadAsync(call);
         foreach (var request in requests)

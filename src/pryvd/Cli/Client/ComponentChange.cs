@@ -3,7 +3,9 @@ using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Shared code of stop, start and restart: sends one request and prints what happens next.</summary>
+/// <summary>
+/// Shared code of the stop, start and restart commands. Sends one request and tells the user what will happen next.
+/// </summary>
 internal static class ComponentChange
 {
     /// <param name="outcome">Describes what happens to the target.</param>

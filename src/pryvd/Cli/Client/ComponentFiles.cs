@@ -62,7 +62,9 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     }
 
     /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
-    /// <param name="resolver">Finds the images; null to use existing images as they are.</param>
+    /// <param name="resolver">
+    /// Resolves image names to exact images. If null, existing images are used, and none is built or checked for updates.
+    /// </param>
     public static async Task<ComponentFiles> FromTexts(
         Call call,
         IEnumerable<(string Path, string Yaml)> sources,

@@ -20,8 +20,8 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
     public string? InterruptHint { get; init; }
 
     /// <summary>
-    /// Whether components that are being deleted are included. Otherwise a named component counts as removed as soon as its
-    /// deletion starts.
+    /// Whether components that are being deleted are still reported. If false, a watched component counts as removed as soon as
+    /// its deletion starts.
     /// </summary>
     public bool IncludesDeleting { get; init; }
 
@@ -105,7 +105,10 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
         }
     }
 
-    /// <summary>After a reconnect, the previous state stays in use until the new stream has delivered all components.</summary>
+    /// <summary>
+    /// Applies one message from the watch stream. After a reconnect, the previously received components stay in use until the new
+    /// stream has delivered all components.
+    /// </summary>
     private void Apply(SortedDictionary<string, Component> components, ComponentNews change)
     {
         if (change.Removed || (names.Count > 0 && !IncludesDeleting && change.Component is { Deleting: true }))

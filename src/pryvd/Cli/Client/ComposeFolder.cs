@@ -8,7 +8,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Gives the compose importer access to the local files around a compose file.</summary>
+/// <summary>Lets the compose importer read the local files that a compose file refers to.</summary>
 internal static class ComposeFolder
 {
     public const int MaxBytes = 512 * 1024;
@@ -19,7 +19,9 @@ internal static class ComposeFolder
     /// <param name="file">The compose file, or - for standard input, in which case paths are relative to the current
     /// directory.</param>
     /// <param name="components">The folder for the component files.</param>
-    /// <param name="others">Override files, or empty for those that compose finds by default.</param>
+    /// <param name="others">
+    /// The compose override files. If empty, the override files that Docker Compose would find by default are used.
+    /// </param>
     public static ComposeEnvironment CreateEnvironment(
         Func<string, string?> variable,
         string file,

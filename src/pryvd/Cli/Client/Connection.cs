@@ -11,7 +11,8 @@ namespace Pryvd.Cli.Client;
 /// <summary>The connection to a daemon.</summary>
 internal sealed class Connection : IDisposable
 {
-    // Enough for a page of a thousand large variables. The daemon applies its own limits to replies.
+    // Maximum size of a reply that the CLI accepts. This is enough for a page of a thousand large variables. The daemon applies
+    // its own limits to replies.
     private const int MaxReplyBytes = 64 * 1024 * 1024;
 
     // The size of sun_path in struct sockaddr_un, without the terminating zero.

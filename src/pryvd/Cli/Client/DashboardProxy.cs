@@ -13,12 +13,15 @@ using Pryvd.Rpc;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Proxies the dashboard from the daemon's socket to a local port. The socket grants full control and every local user can reach
-/// the port, so requests need a key. The key is part of the printed address, and the browser stores it in a cookie.
+/// Proxies the dashboard from the daemon's socket to a local TCP port. The socket grants full control, and every local user can
+/// reach the port. Each request must therefore include a secret key. The key is part of the address that the CLI prints, and the
+/// browser then stores it in a cookie.
 /// </summary>
 internal sealed class DashboardProxy : IAsyncDisposable
 {
-    /// <summary>Hop-by-hop headers, and cookie headers that this proxy handles itself.</summary>
+    /// <summary>
+    /// Headers that are not forwarded: hop-by-hop headers, and the cookie headers that this proxy handles itself.
+    /// </summary>
     private static readonly HashSet<string> UnforwardedHeaders = new(
         ["Connection", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Cookie", "Set-Cookie"],
         StringComparer.OrdinalIgnoreCase
@@ -55,8 +58,8 @@ internal sealed class DashboardProxy : IAsyncDisposable
     public string Address => $"{BaseAddress}/{_key}";
 
     /// <summary>
-    /// An address whose key is valid for one request. It is used to launch the browser, whose command line is visible to all
-    /// local users.
+    /// A dashboard address whose key is valid for only one request. This address is used to launch the browser, because all local
+    /// users can see the browser's command line.
     /// </summary>
     public string OneTimeAddress => $"{BaseAddress}/{_oneTimeKey}";
 
@@ -151,7 +154,7 @@ internal sealed class DashboardProxy : IAsyncDisposable
         }
         catch (Exception closed) when (closed is HttpRequestException or IOException or OperationCanceledException)
         {
-            // One of the two sides has closed the connection.
+            // The browser or the daemon has closed the connection.
             http.Abort();
         }
     }

@@ -11,7 +11,10 @@ namespace Pryvd.Cli.Client;
 /// <param name="node">Name or id of the node.</param>
 /// <param name="before">The node's instances when the drain was requested.</param>
 /// <param name="job">Id of the drain job, or 0 for none.</param>
-/// <param name="jobEnded">Completes when that job ends. Only the job knows which instances must leave.</param>
+/// <param name="jobEnded">
+/// Completes when the drain job ends. The wait depends on the job, because only the job knows which instances must leave the
+/// node.
+/// </param>
 internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task jobEnded)
 {
     /// <summary>The value of the 'home' setting for instances that stay on their node during a drain.</summary>

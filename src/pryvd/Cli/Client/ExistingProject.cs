@@ -8,7 +8,8 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The component created by an earlier import of a compose project. A repeated import reuses its folder and secret names.
+/// The existing component that an earlier import of the same compose project created. A repeated import reuses this component's
+/// folder names and secret names.
 /// </summary>
 /// <param name="Vars">The variables in the component's scope, with their values.</param>
 /// <param name="Versions">The current version first, then the older versions available for rollback.</param>
@@ -43,7 +44,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         }
         catch (Exception failure) when (failure is CliException or RpcException && !call.Stop.IsCancellationRequested) { }
 
-        // Before 0.4, a folder was named after the last segment of its path.
+        // Before version 0.4, a data folder was named after the last segment of its source path.
         if (
             project.Folders.FirstOrDefault(folder => folder.IsPath && Path.GetFileName(folder.Source) != folder.Home) is
             { } folder

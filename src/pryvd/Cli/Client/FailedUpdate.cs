@@ -12,8 +12,8 @@ namespace Pryvd.Cli.Client;
 internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> versions)
 {
     /// <summary>
-    /// How long a rollback may appear halted before it is reported as halted. At first, the instance statuses still describe the
-    /// failed version.
+    /// How long a rollback must appear halted before the CLI reports it as halted. The delay is needed because, just after a
+    /// rollback starts, the instance statuses still describe the failed version.
     /// </summary>
     private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(15);
 

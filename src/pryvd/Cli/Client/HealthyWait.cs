@@ -21,13 +21,14 @@ internal sealed class HealthyWait(Call call)
     public bool RollsBackOnFailure { get; init; }
 
     /// <summary>
-    /// How long all instances must stay healthy. A node detects some failures only shortly after it gets a new version.
+    /// How long all instances must stay healthy before the wait ends. A node may detect a failure only a short time after it has
+    /// received a new version.
     /// </summary>
     public TimeSpan MinHealthyTime { get; init; }
 
     /// <summary>
-    /// Names of newly created components. The CLI checks that these components stay healthy, because the cluster does so only for
-    /// updates.
+    /// Names of newly created components. The CLI itself checks that these components stay healthy for a while, because the
+    /// cluster makes this check only for updates.
     /// </summary>
     public IReadOnlySet<string> New { get; init; } = new HashSet<string>();
 
@@ -46,8 +47,10 @@ internal sealed class HealthyWait(Call call)
 
     /// <param name="versions">The expected version of each component, or 0 for any.</param>
     /// <returns>The final state of the components.</returns>
-    /// <exception cref="CliException">The wait timed out, the update halted or failed, or a newer version replaced it; the
-    /// message names what is missing.</exception>
+    /// <exception cref="CliException">
+    /// The wait timed out, the update halted or failed, or a newer version replaced the expected one. The message states what the
+    /// command was still waiting for.
+    /// </exception>
     public async Task<IReadOnlyList<Component>> Run(IReadOnlyDictionary<string, long> versions)
     {
         if (versions.Count == 0)
@@ -156,8 +159,9 @@ internal sealed class HealthyWait(Call call)
     }
 
     /// <summary>
-    /// Restarts the default timeout each time an instance becomes ready, because a rolling update of many instances is slow. Also
-    /// restarts it while a 'release' hook runs, because the hook has its own timeout. An explicit timeout is not extended.
+    /// Restarts the default timeout each time an instance becomes ready, because a rolling update of many instances is slow. The
+    /// default timeout is also extended while a 'release' hook runs, because the hook has its own timeout. A timeout that the
+    /// user specified is never extended.
     /// </summary>
     private void ExtendDeadline(List<Instance> missing)
     {
@@ -198,7 +202,9 @@ internal sealed class HealthyWait(Call call)
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
     }
 
-    /// <summary>Tells the user that all instances are healthy and that the command is waiting to confirm this.</summary>
+    /// <summary>
+    /// Tells the user that all instances are healthy, and that the command is waiting to confirm that they stay healthy.
+    /// </summary>
     private void ReportConfirming(bool isConfirming)
     {
         _confirmNoticeDeadline = isConfirming ? _confirmNoticeDeadline ?? Deadline.In(NoticeDelay) : null;

@@ -5,12 +5,13 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Resolves the image names in component files to exact images, so that all nodes run the same image. An image is built, read
-/// from the local container engine, or read from the connected node's engine. The node pulls the image if necessary.
+/// Resolves the image names in component files to exact images, so that all nodes run the same image. Each image is either built,
+/// taken from the local container engine, or taken from the engine of the node that the CLI is connected to. That node pulls the
+/// image if necessary.
 /// </summary>
 internal sealed class ImageResolver(Call call)
 {
-    // Long, because a registry may be slow.
+    // Timeout for pulling an image. It is long because a registry may be slow.
     private static readonly TimeSpan _pullTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>Environment variables that select a container engine other than the local default.</summary>
@@ -76,8 +77,9 @@ internal sealed class ImageResolver(Call call)
     }
 
     /// <summary>
-    /// Finds an image by name. A locally built image takes precedence, because the node may have an older image with the same
-    /// name. A locally cached registry image is used only as a last resort, so that the version does not depend on who deploys.
+    /// Finds an image by name. An image that was built on this machine is preferred, because the connected node may have an older
+    /// image with the same name. An image that this machine pulled from a registry is used only as a last resort. Otherwise the
+    /// deployed version would depend on whose machine runs the deployment.
     /// </summary>
     private async Task<ArtifactContent> FindAsync(string name)
     {
@@ -128,7 +130,7 @@ internal sealed class ImageResolver(Call call)
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // Until 0.6: the node runs version 0.4.
+            // Until 0.6: a node that runs version 0.4 does not implement this call and cannot receive images.
             return null;
         }
     }

@@ -67,7 +67,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
-            // The following attempt to read the output reports the error.
+            // The instance was not found. Ignore the error here, because reading the instance's output will report it.
             return [];
         }
     }
@@ -165,7 +165,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    /// <summary>Reports that the log of one instance or part is unavailable. The other logs continue.</summary>
+    /// <summary>Reports that the log of one instance or part is unavailable. The other logs are still printed.</summary>
     private void ReportMissing(RpcException failure)
     {
         _isPartial = true;

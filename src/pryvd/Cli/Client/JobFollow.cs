@@ -128,7 +128,8 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
     }
 
     /// <summary>
-    /// Prints job output without the restart markers, which would otherwise appear between the job's successive commands.
+    /// Prints a job's output, but omits the lines that mark a process restart. These lines would otherwise appear between the
+    /// job's successive commands.
     /// </summary>
     private void Print(JobOutput output)
     {

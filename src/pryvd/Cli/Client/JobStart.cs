@@ -10,7 +10,7 @@ internal static class JobStart
     public static Option<bool> Detach() =>
         new("--detach") { Description = "Do not wait for the job; it continues in the background" };
 
-    /// <param name="reply">Carries the job id in place of a version.</param>
+    /// <param name="reply">The reply to the request that started the job. Its version field contains the job id.</param>
     /// <param name="detach">Whether to return immediately.</param>
     /// <param name="description">Describes what the job does.</param>
     /// <param name="until">The step at which to stop following, or null to follow to the end.</param>

@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Shows the last output of an unhealthy instance, because an exit code alone explains little. Not shown in JSON mode; scripts
-/// should read the logs.
+/// Shows the last log lines of an unhealthy instance, because an exit code alone explains little. Nothing is shown in JSON output
+/// mode; scripts should read the logs instead.
 /// </summary>
 internal static class LastOutput
 {
@@ -47,8 +47,9 @@ internal static class LastOutput
             return;
         }
 
-        // A hook or a temporary replacement process (stand-in) has its own log, which is named in the failure message. The output
-        // of the preceding process is included, because a rollback may already have restarted the previous version.
+        // Shows the logs that the failure message names, such as the separate log of a hook or of a temporary replacement process
+        // (stand-in). The output of the previous process is shown too. A rollback may already have started the old version again,
+        // so the latest process may not be the one that failed.
         var names = NamesIn(failure).ToList();
         var logs = names.Where(name => name.StartsWith($"{instance.Id}/", StringComparison.Ordinal)).Distinct().ToList();
         var parts = instance.Parts.Where(names.Contains).Select(part => $"{instance.Id}/{part}").ToList();
@@ -151,7 +152,7 @@ internal static class LastOutput
             .Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _noOutputNotice }));
     }
 
-    /// <summary>Returns whether a line is only the marker for a process start.</summary>
+    /// <summary>Returns whether a log line is the notice that pryvd inserts when a process starts again.</summary>
     public static bool IsStart(LogLine line) =>
         line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == InstanceLog.StartsAgain;
 

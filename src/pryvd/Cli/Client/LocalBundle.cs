@@ -18,7 +18,9 @@ internal static partial class LocalBundle
 
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
 
-    /// <summary>The file mode for archive entries packed on Windows, which has no execute permission bit.</summary>
+    /// <summary>
+    /// The file mode of all archive entries when packing on Windows, because Windows files have no execute permission bit.
+    /// </summary>
     private const UnixFileMode DefaultMode = (UnixFileMode)0b111_101_101;
 
     private static readonly string[] DatabaseFiles =
@@ -55,7 +57,9 @@ internal static partial class LocalBundle
         uploads[sha256] = ContentReference.BundlePrefix + path;
     }
 
-    /// <summary>Opens the content of a scheduled upload, which is a bundle or a plain file.</summary>
+    /// <summary>
+    /// Opens the content of a pending upload. The content is either a bundle, which is packed into an archive, or a plain file.
+    /// </summary>
     public static FileStream OpenUpload(string upload) =>
         upload.StartsWith(ContentReference.BundlePrefix, StringComparison.Ordinal)
             ? Pack(upload[ContentReference.BundlePrefix.Length..])
@@ -156,8 +160,8 @@ internal static partial class LocalBundle
     }
 
     /// <summary>
-    /// Lists the files and folders in a deterministic order. As with a mount, a symbolic link is followed only if it is the
-    /// top-level path.
+    /// Lists the files and folders below a path in a deterministic order. If the path itself is a symbolic link, it is followed.
+    /// Links below the path are not followed, which matches the behavior of a bind mount.
     /// </summary>
     private static IEnumerable<(string Name, FileSystemInfo Entry)> Entries(string path)
     {

@@ -34,7 +34,7 @@ internal sealed class LocalEngine(Call call, string program)
 
     /// <summary>Builds an image and shows the engine's output.</summary>
     /// <param name="names">The names that the image gets in the engine.</param>
-    /// <param name="platform">For example linux/amd64; null for that of the engine.</param>
+    /// <param name="platform">The target platform, such as linux/amd64. Null for the container engine's own platform.</param>
     /// <param name="folder">The folder of the compose file.</param>
     /// <exception cref="CliException">The build failed.</exception>
     public async Task<LocalImage> BuildAsync(ServiceBuild build, IReadOnlyList<string> names, string? platform, string folder)

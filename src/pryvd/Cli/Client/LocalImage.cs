@@ -3,10 +3,10 @@ using Pryvd.Agent.Images;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>An image in the <see cref="LocalEngine"/>.</summary>
-/// <param name="Id">The id in that engine: sha256: and 64 digits.</param>
-/// <param name="Architecture">For example amd64.</param>
-/// <param name="StopSignal">Empty for the default.</param>
+/// <summary>A container image that is stored in the container engine on this machine (<see cref="LocalEngine"/>).</summary>
+/// <param name="Id">The image id in the local container engine: "sha256:" followed by 64 hexadecimal digits.</param>
+/// <param name="Architecture">The CPU architecture of the image, for example amd64.</param>
+/// <param name="StopSignal">The signal that stops a container of this image, or empty for the default signal.</param>
 /// <param name="IsFromRegistry">Whether the image was pulled from a registry or pushed to one.</param>
 internal sealed record LocalImage(string Name, string Id, string Architecture, string StopSignal, bool IsFromRegistry)
 {

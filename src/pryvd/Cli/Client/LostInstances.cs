@@ -157,14 +157,14 @@ internal sealed class LostInstances(Call call)
             .FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
 
     /// <summary>
-    /// Whether the instance has lost its data and needs a restore. Followers are excluded, because they copy their data from the
-    /// primary and a restore would roll the primary back.
+    /// Whether the instance has lost its data and needs a restore. Follower replicas are excluded, because they copy their data
+    /// from the primary. Restoring a follower would also roll back the primary.
     /// </summary>
     private static bool IsLost(Instance instance) => instance is { State: Lost, Role: not "follower" };
 
     /// <summary>
-    /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned, because a
-    /// standby is discarded soon after a restore.
+    /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned about
+    /// newer data, because a standby that holds such data is discarded soon after a restore.
     /// </summary>
     private static string? DescribeNewerData(Call call, Instance instance)
     {

@@ -29,7 +29,7 @@ internal static class NameSuggestions
         }
         catch (RpcException)
         {
-            // The hint is optional, so the error is reported without it.
+            // The name suggestion is optional, so the original error is reported without a suggestion.
             return null;
         }
     }

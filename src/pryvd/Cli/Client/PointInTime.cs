@@ -6,13 +6,19 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>The data that was chosen for an instance: either a copy on a node or a backup.</summary>
+/// <summary>The source from which an instance will be restored: either a copy of its data on a node, or a backup.</summary>
 internal sealed record ChosenCopy(string Instance, long TimeMs, CopyInfo? OnNode, StoredBackup? Backup);
 
-/// <summary>Finds the newest data of each instance up to a time, among the copies on the nodes and the backups.</summary>
+/// <summary>
+/// Finds the newest data of each instance that is not later than a given time. Both the copies on the nodes and the backups are
+/// searched.
+/// </summary>
 internal sealed class PointInTime(Call call)
 {
-    /// <summary>The roles of copies that never change. A standby could be refreshed between the choice and the restore.</summary>
+    /// <summary>
+    /// The kinds of data copies whose content never changes. Standbys are excluded, because a standby could be refreshed after it
+    /// was chosen and before it is restored.
+    /// </summary>
     private static readonly string[] FixedRoles =
     [
         .. new[] { CopyRole.History, CopyRole.PreUpdate, CopyRole.Retired }.Select(CopyCodes.Format),
@@ -22,8 +28,8 @@ internal sealed class PointInTime(Call call)
 
     /// <param name="target">A component or one instance.</param>
     /// <param name="at">The time as the user wrote it.</param>
-    /// <returns>One copy for each instance, in the order of their numbers.</returns>
-    /// <exception cref="CliException">An instance has no data from that time.</exception>
+    /// <returns>One copy of the data for each instance, ordered by instance number.</returns>
+    /// <exception cref="CliException">An instance has no copy or backup from the requested time or earlier.</exception>
     public async Task<IReadOnlyList<ChosenCopy>> ChooseAsync(string target, string at)
     {
         var timeMs = PastTime.Parse(at, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone).ToUnixTimeMilliseconds();
@@ -66,7 +72,8 @@ internal sealed class PointInTime(Call call)
         ];
 
     /// <summary>
-    /// Data that an operator had already replaced at that time is not chosen, because it was not the data then.
+    /// Returns the newest copy of the instance's data that is not later than the requested time. If an operator replaced the data
+    /// before that time, copies from before the replacement are skipped.
     /// </summary>
     /// <param name="replacedMs">When the instance's data was last replaced, or 0.</param>
     public static ChosenCopy? Choose(IEnumerable<ChosenCopy> candidates, string instance, long timeMs, long replacedMs) =>
@@ -75,7 +82,10 @@ internal sealed class PointInTime(Call call)
             .Where(copy => replacedMs > timeMs || copy.TimeMs >= replacedMs)
             .MaxBy(copy => copy.TimeMs);
 
-    /// <summary>An unreachable repository must not prevent a restore from the nodes.</summary>
+    /// <summary>
+    /// Lists the backups. Returns an empty list if the backup repository is unreachable, so that a restore from the copies on the
+    /// nodes is still possible.
+    /// </summary>
     private async Task<IReadOnlyList<StoredBackup>> BackupsAsync(ListCopiesReply reply)
     {
         try

@@ -84,7 +84,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         catch (RpcException rejection)
             when (rejection.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
         {
-            // The apply was rejected, so cleanup must not delete an existing component with this name.
+            // The cluster rejected the component file. Remember this, so that the cleanup does not delete an existing component
+            // with the same name.
             _isRejected = true;
             throw;
         }
@@ -138,7 +139,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
                 return;
             }
 
-            // Tolerate a failure for a while, because a retry may succeed.
+            // Give up only after a process has been failing for a while, because its next start may succeed.
             failing = processes.Exists(process =>
                 process.State == Failed && !process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)
             )
@@ -167,7 +168,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         }
         catch (CliException failure)
         {
-            // Replace the hint, which assumes that the component will still exist.
+            // Replace the error's hint with the path of the log folder. The original hint assumes that the component will still
+            // exist after this failure.
             throw new CliException(failure.ExitCode, failure.Message, $"its output is in {paths.Logs}/{component}");
         }
     }

@@ -8,7 +8,7 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The passwords and keys of a compose project, stored as secrets in the component's scope. A changed value is stored in a new
+/// The passwords and keys of a compose project, stored as secret variables of the component. A changed value is stored in a new
 /// variable, so that older component versions still use the old value.
 /// </summary>
 /// <param name="Values">The secrets that are not stored in the cluster yet.</param>
@@ -19,7 +19,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     /// <summary>The project that the secrets belong to; null if no compose file is applied.</summary>
     public AppliedProject? Project { get; init; }
 
-    /// <summary>One plan line for each new secret.</summary>
+    /// <summary>The lines that are printed in the change preview, one for each new secret.</summary>
     public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {Component}");
 
     /// <param name="import">Converts the project to a component.</param>

@@ -30,7 +30,10 @@ internal sealed class ProjectTakeOver : IDisposable
 
     public TakeOverFolder Folder { get; }
 
-    /// <exception cref="CliException">A take-over is not possible from here, or another one is in progress.</exception>
+    /// <exception cref="CliException">
+    /// The command is connected to another machine, is not run as root, or the node is in no cluster. Also thrown if another
+    /// compose project is being migrated.
+    /// </exception>
     public static async Task<ProjectTakeOver> OpenAsync(Call call)
     {
         if (call.Daemon.Host is { } host)
@@ -75,7 +78,7 @@ internal sealed class ProjectTakeOver : IDisposable
 
     /// <param name="engine">The container engine that runs the project.</param>
     /// <param name="component">The component that replaces the project.</param>
-    /// <param name="files">Null if the component may already have been applied.</param>
+    /// <param name="files">The component file, or null if the component may already have been applied.</param>
     /// <param name="copy">Passed on to <see cref="TakeOver"/>.</param>
     public TakeOver CreateTakeOver(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) =>
         new(

@@ -37,7 +37,8 @@ internal sealed class RawTerminal : IDisposable
     public RawTerminal(Action resized) => _mode = OperatingSystem.IsWindows() ? new WindowsConsole(resized) : new Mode(resized);
 
     /// <summary>
-    /// Unbuffered keyboard input. Except on Windows, the console's own stream would wait for the end of a line.
+    /// Unbuffered keyboard input. The console's own input stream is used only on Windows, because on other systems it waits for
+    /// the end of a line.
     /// </summary>
     public Stream Keys { get; } =
         OperatingSystem.IsWindows()
@@ -70,7 +71,7 @@ internal sealed class RawTerminal : IDisposable
     {
         private const int AfterDrain = 1;
 
-        // Larger than struct termios in any C library.
+        // Buffer size for struct termios. The buffer is larger than the struct in any C library.
         private const int TermiosBytes = 256;
 
         private readonly byte[] _original = new byte[TermiosBytes];

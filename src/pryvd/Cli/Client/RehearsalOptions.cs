@@ -3,7 +3,9 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>The options with which <c>component apply</c> tries an update on a clone instead of making it.</summary>
+/// <summary>
+/// The options that make <c>component apply</c> test an update on a clone of the component, without changing the real component.
+/// </summary>
 internal sealed class RehearsalOptions
 {
     public Option<bool> Rehearse { get; } =
@@ -14,8 +16,10 @@ internal sealed class RehearsalOptions
 
     public Option<bool> NoIsolation { get; } = CloneFlow.NoIsolation();
 
-    /// <summary>Returns the options as a request without a component, or null for an ordinary apply.</summary>
-    /// <exception cref="CliException">An option was given without --rehearse.</exception>
+    /// <summary>
+    /// Builds the clone request from the options, leaving the component field empty. Returns null if --rehearse was not given.
+    /// </summary>
+    /// <exception cref="CliException">An option that requires --rehearse was given without it.</exception>
     public CreateCloneRequest? Read(Call call)
     {
         if (call.Value(Rehearse))

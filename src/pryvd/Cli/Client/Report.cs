@@ -21,8 +21,8 @@ internal static class Report
 
         if (withJson && failure.Message != "")
         {
-            // Print the JSON error as an extra line on standard error. The text lines keep their pre-0.5 format, and standard
-            // output contains only results.
+            // Print the error as JSON on an extra line of standard error. This leaves the text lines in the format that they had
+            // before release 0.5, and keeps standard output for results only.
             var error = new JsonObject
             {
                 ["code"] = failure.Code,

@@ -52,7 +52,8 @@ internal sealed class RestartWait(Call call, string name)
             );
         }
 
-        // For a single instance, progress is shown only on a terminal; otherwise the final line is enough.
+        // When only one instance is restarted, show its progress only on a terminal. In piped output the final result line is
+        // enough.
         if (Only is null || call.Terminal.OutIsTerminal)
         {
             _lines.Show(now.Instances.Where(IsSelected));
@@ -80,7 +81,8 @@ internal sealed class RestartWait(Call call, string name)
             return true;
         }
 
-        // Restarts the timeout on each progress step, because it applies to each instance separately.
+        // Restart the timeout whenever the rolling restart makes progress, because the timeout applies to each instance
+        // separately.
         _step = detail == _step.Said ? _step : (Deadline.In(call.LongTimeout), detail);
         _failureDeadline =
             state == "halted" || (missing is { Outdated: false } && ComponentFormatter.NeedsOperator(missing))

@@ -12,8 +12,9 @@ internal static class RetryRule
     /// <summary>The trailer with the milliseconds to wait before a retry. A negative value forbids the retry.</summary>
     public const string PushbackTrailer = "grpc-retry-pushback-ms";
 
-    /// <param name="wasReached">Whether the daemon has responded earlier in this command. If it never did, it is not
-    /// running.</param>
+    /// <param name="wasReached">
+    /// Whether the daemon has responded earlier in this command. A daemon that has never responded is assumed not to be running.
+    /// </param>
     /// <returns>The minimum delay, or null if a retry is pointless.</returns>
     public static TimeSpan? Wait(RpcException failure, bool wasReached)
     {
@@ -27,7 +28,10 @@ internal static class RetryRule
         };
     }
 
-    /// <summary>Returns whether a broken stream may be reopened. This includes a disconnect for reading too slowly.</summary>
+    /// <summary>
+    /// Returns whether a broken stream may be reopened. Also true if the daemon closed the stream because this client read too
+    /// slowly.
+    /// </summary>
     public static bool IsTransient(RpcException failure, bool wasReached, CancellationToken stop) =>
         !stop.IsCancellationRequested
         && (

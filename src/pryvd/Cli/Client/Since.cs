@@ -29,7 +29,7 @@ internal static class Since
         return option;
     }
 
-    /// <summary>Creates --until, which accepts times but not positions.</summary>
+    /// <summary>Creates the --until option, which accepts a time but not a position in the event log.</summary>
     public static Option<string> Until(string description) => TimeOption("--until", description);
 
     /// <summary>Creates an option that accepts a duration or an absolute time.</summary>
@@ -48,7 +48,9 @@ internal static class Since
         return option;
     }
 
-    /// <summary>Returns the given time in Unix milliseconds, or null if the value is a position or missing.</summary>
+    /// <summary>
+    /// Returns the given time in Unix milliseconds. Returns null if the value is missing or is a position in the event log.
+    /// </summary>
     public static long? TimeMs(Call call, string? value) =>
         value is not null && TimestampText.TryParse(value, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone, out var time)
             ? time.ToUnixTimeMilliseconds()
@@ -83,7 +85,9 @@ internal static class Since
             );
     }
 
-    /// <summary>Returns the position after which a watch starts, or an empty string if the value is missing.</summary>
+    /// <summary>
+    /// Returns the position in the event log after which a watch starts, or an empty string if the value is missing.
+    /// </summary>
     public static async Task<string> PositionAsync(Call call, string? value)
     {
         if (TimeMs(call, value) is not { } time)

@@ -24,8 +24,8 @@ internal sealed class StrandedHomes
     private string Names => Lines.Names([.. Lost.Select(instance => instance.Id)]);
 
     /// <summary>
-    /// Describes which instances lose their data and how to prevent that. Starts with a space. Empty if there are none or the
-    /// state could not be read.
+    /// A warning that names the instances that lose their data and says how to prevent the loss. The text starts with a space. It
+    /// is empty if no instance is affected or the cluster state could not be read.
     /// </summary>
     public string Warning => HomesWarning + (LastCopies.Length > 0 ? $" {LastCopies}" : "");
 
@@ -77,7 +77,9 @@ internal sealed class StrandedHomes
         }
     }
 
-    /// <param name="call">Used for stale reads, which work without a leader.</param>
+    /// <param name="call">
+    /// The current CLI command. Its connection reads the node's local state, which works without a leader.
+    /// </param>
     /// <param name="node">Name or id of the node, or null for this node.</param>
     public static async Task<StrandedHomes> Find(Call call, string? node)
     {

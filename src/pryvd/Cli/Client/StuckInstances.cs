@@ -17,8 +17,8 @@ internal sealed class StuckInstances(TimeProvider clock)
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Shorter grace period for failures that a slow dependency cannot explain. It only covers the time in which the status may
-    /// still describe the previous process.
+    /// A shorter grace period, for failures that cannot be caused by a slow dependency. It only needs to cover the time during
+    /// which the status may still describe the instance's previous process.
     /// </summary>
     private static readonly TimeSpan ShortGracePeriod = TimeSpan.FromSeconds(3);
 

@@ -68,8 +68,8 @@ internal static class TrafficSpan
         };
 
     /// <summary>
-    /// Traffic totals for one host name. Latencies are averaged over the time intervals, weighted by request count. The slowest
-    /// interval has the highest 95th percentile.
+    /// Traffic totals for one host name. Latencies are averaged over the time intervals, weighted by request count. Also records
+    /// the slowest interval, which is the one with the highest 95th-percentile latency.
     /// </summary>
     private sealed class HostSpan
     {

@@ -15,7 +15,7 @@ internal sealed class WaitExplainer(Call call)
     private readonly Dictionary<string, string> _lastPrinted = new(StringComparer.Ordinal);
 
     /// <param name="ids">The instance ids. Only the first few are explained.</param>
-    /// <param name="status">Their state, such as "has no node yet".</param>
+    /// <param name="status">The state of the instances as text, such as "has no node yet".</param>
     /// <param name="beforePrint">Called before anything is printed.</param>
     public async Task Print(IEnumerable<string> ids, string status, Action? beforePrint = null)
     {

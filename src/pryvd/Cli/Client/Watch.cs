@@ -9,7 +9,9 @@ namespace Pryvd.Cli.Client;
 /// Follows a stream across daemon restarts, resuming from the last printed position. Ends after --timeout, on a permanent
 /// failure, on Ctrl-C, or when the daemon has been unreachable for PRYVD_TIMEOUT.
 /// </summary>
-/// <param name="isQuiet">Suppresses notes about disconnects, because a parallel watch reports them.</param>
+/// <param name="isQuiet">
+/// Suppresses the notes about disconnects. Set this if another watch in the same command already prints them.
+/// </param>
 internal sealed class Watch(Call call, bool isQuiet = false)
 {
     private static readonly TimeSpan RejectionWindow = TimeSpan.FromMilliseconds(100);
@@ -21,7 +23,9 @@ internal sealed class Watch(Call call, bool isQuiet = false)
 
     /// <param name="open">Opens the stream after a position.</param>
     /// <param name="since">The initial position, or empty for the start of the stream.</param>
-    /// <param name="positionOf">Returns the position after an item, or empty to keep the previous one.</param>
+    /// <param name="positionOf">
+    /// Returns the stream position after an item, or an empty string to leave the position unchanged.
+    /// </param>
     public async Task Follow<T>(
         Func<string, CallOptions, AsyncServerStreamingCall<T>> open,
         string since,
@@ -63,12 +67,13 @@ internal sealed class Watch(Call call, bool isQuiet = false)
         }
     }
 
-    // Allow a margin, because the gRPC deadline may expire slightly earlier than this clock indicates.
+    // Whether the watch has reached its timeout. The check allows a margin, because the gRPC deadline may expire slightly earlier
+    // than this process's timer.
     private bool IsOver => _deadline?.Remaining <= TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Waits briefly to see whether the watch was accepted. A rejected call also returns headers, but its first read fails
-    /// immediately.
+    /// Waits briefly to see whether the daemon accepted the watch. Response headers do not prove this, because a rejected call
+    /// also returns headers. However, the first read of a rejected call fails immediately.
     /// </summary>
     private async Task WaitForStart(Task first, Task headers)
     {

@@ -11,7 +11,7 @@ internal static class ZoneName
 {
     private const int MaxLength = 128;
 
-    /// <summary>Returns UTC if the zone has no such name.</summary>
+    /// <summary>Returns the IANA name of the time zone, or "UTC" if the zone has no IANA name.</summary>
     public static string For(TimeZoneInfo zone)
     {
         if (!OperatingSystem.IsWindows() || zone.HasIanaId)

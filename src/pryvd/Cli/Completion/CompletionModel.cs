@@ -9,8 +9,10 @@ namespace Pryvd.Cli.Completion;
 internal sealed record CompletionModel(IReadOnlyList<CompletionModel.CommandScope> Scopes)
 {
     /// <summary>A command's path ("" for the root, "var set"), subcommands and options.</summary>
-    /// <param name="Takes">The kind of each argument (<see cref="NameKinds"/>). The last kind also applies to all further
-    /// arguments.</param>
+    /// <param name="Takes">
+    /// The kind of value that each argument takes (<see cref="NameKinds"/>). The last entry also applies to all further
+    /// arguments.
+    /// </param>
     public sealed record CommandScope(
         string Path,
         IReadOnlyList<Word> Commands,

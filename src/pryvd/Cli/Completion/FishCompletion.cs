@@ -3,7 +3,8 @@ using System.Text;
 namespace Pryvd.Cli.Completion;
 
 /// <summary>
-/// Generates the fish completion script: one line per word, with the condition under which the word is offered.
+/// Generates the fish completion script. Each line defines one subcommand or option, and the condition under which fish offers
+/// it.
 /// </summary>
 internal static class FishCompletion
 {

@@ -1,8 +1,8 @@
 namespace Pryvd.Cli.Completion;
 
 /// <summary>
-/// The kinds of values that completion can offer. The kind is derived from the placeholder in the help, so new verbs are
-/// completed automatically.
+/// The kinds of values that shell completion can offer. The kind is derived from the value's placeholder in the help text, so new
+/// commands get completion automatically.
 /// </summary>
 internal static class NameKinds
 {
@@ -23,7 +23,7 @@ internal static class NameKinds
     /// <summary>No completion: free text, numbers and new names.</summary>
     public const string None = "none";
 
-    /// <param name="verb">Path of the verb, such as "context use".</param>
+    /// <param name="verb">The full name of the command, such as "context use".</param>
     /// <param name="symbol">The option, or empty for an argument.</param>
     /// <param name="placeholder">The value's placeholder in the help.</param>
     public static string Classify(string verb, string symbol, string? placeholder) =>

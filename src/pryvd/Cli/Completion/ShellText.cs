@@ -7,11 +7,11 @@ internal static class ShellText
     public const string NoPasswordPrompt = "SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force";
 
     /// <summary>
-    /// Builds the script for bash or zsh: functions for the words of each command, the values of options and the names from the
-    /// cluster, followed by the shell-specific completion function.
+    /// Builds the completion script for bash or zsh. The script first defines functions that list subcommands, option values and
+    /// names from the cluster. The shell-specific completion function follows.
     /// </summary>
     /// <param name="head">The first lines of the script.</param>
-    /// <param name="offers">Formats the assignment of a command's subcommands and options.</param>
+    /// <param name="offers">Formats the shell code that stores a command's subcommands and options in variables.</param>
     /// <param name="list">Formats a list of words for the shell.</param>
     /// <param name="walk">The shell-specific completion function.</param>
     public static string Script(

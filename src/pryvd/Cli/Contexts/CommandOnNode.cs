@@ -63,8 +63,8 @@ internal static class CommandOnNode
     }
 
     /// <summary>
-    /// Returns the command-line arguments to use on the node. A key file is not copied to the node; its content is sent on
-    /// standard input.
+    /// Returns the command-line arguments to use on the node. If the arguments name a key file, the file is not copied to the
+    /// node. Its content is sent on standard input instead.
     /// </summary>
     private static (List<string> Arguments, string? KeyFile) Arguments(IReadOnlyList<Token> tokens)
     {

@@ -6,9 +6,9 @@ namespace Pryvd.Cli.Contexts;
 
 /// <summary>The address of a daemon: a local socket, or a socket on another machine that is reached over ssh.</summary>
 /// <param name="Socket">Absolute path of the socket on the daemon's machine.</param>
-/// <param name="Host">Null for the local machine.</param>
-/// <param name="User">Null for ssh's default.</param>
-/// <param name="Port">Null for ssh's default.</param>
+/// <param name="Host">The machine to log in to with ssh, or null for the local machine.</param>
+/// <param name="User">The ssh login name, or null for ssh's default.</param>
+/// <param name="Port">The ssh port, or null for ssh's default.</param>
 internal sealed partial record ContextAddress(string Socket, string? Host = null, string? User = null, int? Port = null)
 {
     public const string Syntax = "ssh://[USER@]HOST[:PORT][/SOCKET], or the path of a socket";

@@ -7,14 +7,16 @@ namespace Pryvd.Cli.Contexts;
 /// <summary>Waits for an ssh login to complete.</summary>
 internal static class SshLogin
 {
-    /// <summary>The line that the remote command prints first.</summary>
+    /// <summary>The line that the remote command prints first, which shows that the ssh login has completed.</summary>
     public const string Ready = "pryvd-is-connected";
 
     private static readonly TimeSpan NoticeDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns once the connection is ready. Prompts and errors of ssh go to the terminal.</summary>
     /// <param name="ssh">The newly started process, which is killed on timeout or cancellation.</param>
-    /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
+    /// <param name="timeout">
+    /// The login timeout, or null to wait as long as ssh does, including any time spent at a password prompt.
+    /// </param>
     /// <param name="isReady">An additional check after the login.</param>
     /// <exception cref="CliException">The connection could not be established.</exception>
     public static void Wait(
@@ -53,12 +55,13 @@ internal static class SshLogin
     }
 
     /// <summary>
-    /// Reads up to the ready line. A login may first print a banner, possibly without a newline, such as an escape sequence for
-    /// the window title. Bytes after the ready line belong to the connection and are not consumed.
+    /// Reads the output of ssh up to the line that confirms the login. The login may first print a banner, possibly without a
+    /// newline, such as an escape sequence for the window title. Bytes after the confirmation line belong to the connection and
+    /// are not consumed.
     /// </summary>
     private static bool ReadUntilReady(Stream output)
     {
-        // Only the end of each line is buffered, because the ready marker is the last text on its line.
+        // Buffer only the end of each line, because the text that confirms the login is always at the end of its line.
         var line = new StringBuilder();
         for (int read; (read = output.ReadByte()) >= 0; )
         {

@@ -8,12 +8,16 @@ namespace Pryvd.Cli.Contexts;
 /// </summary>
 internal sealed class SshTunnel : IDisposable
 {
-    /// <summary>Prints the ready line and exits when standard input closes, so no remote process outlives the CLI.</summary>
+    /// <summary>
+    /// The shell command that runs on the remote machine. It prints a line that confirms the login, and exits when standard input
+    /// closes, so that no remote process outlives the CLI.
+    /// </summary>
     private const string RemoteCommand = $"echo {SshLogin.Ready}; exec cat";
 
     /// <summary>
-    /// Starts ssh with SIGINT ignored, because the CLI may still need to call the daemon after Ctrl-C. The extra options override
-    /// user settings that would stop ssh from running a command. OpenSSH before 8.7 does not support these options.
+    /// Shell script that starts ssh with SIGINT ignored, because the CLI may still need to call the daemon after Ctrl-C. The
+    /// script also overrides any user settings that would stop ssh from running a command. The options for this override require
+    /// OpenSSH 8.7 or later.
     /// </summary>
     private const string LaunchScript = """
         trap '' INT
@@ -25,8 +29,9 @@ internal sealed class SshTunnel : IDisposable
         """;
 
     /// <summary>
-    /// Options for ssh. Port forwards from the user's ssh configuration may fail, because another ssh process may be using the
-    /// ports. An existing shared connection is reused. A new connection is not shared, because it closes when this command ends.
+    /// Options for ssh. They tolerate failed port forwards from the user's ssh configuration, because another ssh process may be
+    /// using the ports. They reuse an existing shared ssh connection. They never share a new connection, because it closes when
+    /// this command ends.
     /// </summary>
     private static readonly string[] Settings =
     [
@@ -57,8 +62,10 @@ internal sealed class SshTunnel : IDisposable
     public bool HasExited => _ssh.HasExited;
 
     /// <summary>Returns once the socket is forwarded. Prompts and errors of ssh go to the terminal.</summary>
-    /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
-    /// <param name="connectTimeout">The time until the server must answer, or null for the user's ssh setting.</param>
+    /// <param name="timeout">
+    /// The login timeout, or null to wait as long as ssh does, including any time spent at a password prompt.
+    /// </param>
+    /// <param name="connectTimeout">How long to wait for the ssh server to answer, or null to use the user's ssh setting.</param>
     /// <exception cref="CliException">The connection could not be established.</exception>
     public static SshTunnel Open(
         ContextAddress to,

@@ -8,7 +8,7 @@ internal static class AlertText
 {
     public static bool IsCritical(Need alert) => alert.Severity == "critical";
 
-    /// <summary>Returns the subject without its type.</summary>
+    /// <summary>Returns the name of the object that the alert is about, without the type prefix before the slash.</summary>
     public static string Name(Need alert) => alert.Subject[(alert.Subject.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
     /// <summary>Returns the detail lines of an alert: its effect, its start time and the suggested command.</summary>

@@ -20,7 +20,8 @@ internal static class ComponentFormatter
     private const string Running = "running";
 
     /// <summary>
-    /// Returns the component's lifecycle state, regardless of health. <see cref="Condition"/> also reflects health.
+    /// Returns the component's lifecycle state, regardless of the health of its instances. Use <see cref="Condition"/> for a
+    /// state that includes health.
     /// </summary>
     public static string State(Component component) =>
         component switch
@@ -42,14 +43,19 @@ internal static class ComponentFormatter
                 ?? (component.Instances.Any(IsHealthy) ? Running : component.Instances[0].State)
             : state;
 
-    /// <summary>Returns the condition for display, with "stopping" for a stopped component whose instances still run.</summary>
+    /// <summary>
+    /// Returns the component's one-word summary for display. A stopped component whose instances still run is shown as
+    /// "stopping".
+    /// </summary>
     public static string DisplayState(Component component) =>
         component is { Stopped: true, Deleting: false }
         && component.Instances.Any(instance => instance.State is "healthy" or "unhealthy" or "starting")
             ? "stopping"
             : Condition(component);
 
-    /// <summary>Returns the display state followed by the state of the update, if any: "running, halted".</summary>
+    /// <summary>
+    /// Returns the component's state, followed by the state of its update if there is one, for example "running, halted".
+    /// </summary>
     public static string StateWithUpdate(Component component) =>
         component.Update is { } update ? $"{DisplayState(component)}, {update.State.Replace('_', ' ')}" : DisplayState(component);
 
@@ -125,7 +131,7 @@ internal static class ComponentFormatter
     /// <summary>Describes how an instance differs from its desired state.</summary>
     public static string Missing(Instance instance) => $"{instance.Id} {instance.Missing}";
 
-    /// <summary>The changes that applying would make, one line each.</summary>
+    /// <summary>Formats the changes that applying the component files would make, one line per change.</summary>
     public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components) =>
         components.SelectMany(diff =>
             Fields(diff.Words.Count > 0 ? diff.Words : diff.Fields)

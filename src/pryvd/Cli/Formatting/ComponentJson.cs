@@ -3,7 +3,10 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Formatting;
 
-/// <summary>The JSON of components and routes. Scripts rely on names and order, so new fields are only added at the end.</summary>
+/// <summary>
+/// Builds the JSON output for components and routes. Scripts rely on field names and order, so new fields are only added at the
+/// end.
+/// </summary>
 internal static class ComponentJson
 {
     public static JsonObject Component(Component component) =>

@@ -7,7 +7,8 @@ internal static class LineDiff
     private const int MaxLines = 200;
 
     /// <summary>
-    /// Limit for the product of the two line counts. Above it, all lines between the common prefix and suffix count as changed.
+    /// Maximum number of line comparisons, which is the old line count times the new line count. Above this limit, all lines
+    /// between the common prefix and the common suffix are shown as changed.
     /// </summary>
     private const int MaxComparisons = 4_000_000;
 

@@ -37,13 +37,18 @@ internal static class Lines
 
     public static string Duties(Node node) => node.Duties.Count == 0 ? "none" : string.Join(",", node.Duties);
 
-    /// <summary>Formats a node's state with its qualifiers: <c>ready, cordoned</c>; <c>unreachable, then draining</c>.</summary>
+    /// <summary>
+    /// Formats a node's state with its qualifiers, for example <c>ready, cordoned</c> or <c>unreachable, then draining</c>.
+    /// </summary>
     public static string State(Node node) =>
         (node.Drained ? "drained" : node.State)
         + (node.ReturnsAs is "" or "ready" ? "" : $", then {node.ReturnsAs}")
         + (node.Cordoned ? ", cordoned" : "");
 
-    /// <summary>The state of a machine that has not joined: <c>discovered, commissioned</c>; <c>discovered, missing in hosts</c>.</summary>
+    /// <summary>
+    /// Formats the state of a machine that has not joined the cluster, for example <c>discovered, commissioned</c> or
+    /// <c>discovered, missing in hosts</c>.
+    /// </summary>
     public static string State(Machine machine) =>
         "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
 

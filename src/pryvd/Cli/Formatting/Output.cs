@@ -64,7 +64,9 @@ internal sealed class Output(Terminal terminal, bool isJson)
         terminal.Out.WriteLine(IsJson ? JsonText.Line(json()) : Visible.Line(head + Encoding.UTF8.GetString(line)));
     }
 
-    /// <summary>Collects many lines and writes them to a pipe at once, which is much faster.</summary>
+    /// <summary>
+    /// Collects many lines and writes them to a pipe in one write, which is much faster than writing each line separately.
+    /// </summary>
     /// <param name="print">Prints the lines, and must print nothing else.</param>
     public void Batch(Action print)
     {
@@ -88,7 +90,10 @@ internal sealed class Output(Terminal terminal, bool isJson)
         pipe.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
     }
 
-    /// <summary>Prints a note with the age of a stale answer. JSON output contains the age as a field instead.</summary>
+    /// <summary>
+    /// If the answer came from a node's possibly outdated local state, prints a note with its age. JSON output contains the age
+    /// as a field instead.
+    /// </summary>
     public void Age(ReadInfo? info)
     {
         if (!IsJson && info is { Stale: true })

@@ -154,7 +154,8 @@ internal sealed class StatusPage(Terminal terminal)
         var table = new TextTable("", "MEMBER", "ROLE", "STATE", "ADDRESS", "HEARD", "BEHIND", "DATACENTER");
         foreach (var member in status.Members)
         {
-            // Without a quorum, the last recorded state of an unreachable member is outdated.
+            // Without a quorum the cluster cannot record state changes, so the recorded state of an unreachable member is
+            // outdated.
             var state = status.Quorum || member.Problem == "" ? member.State : "unknown";
             table.Row(
                 member.Leader ? "*" : "",

@@ -86,7 +86,8 @@ internal sealed class TextTable(params string[] headings)
             return (columns, WideGap);
         }
 
-        // The name column is never moved below the row. Neither is an untitled marker column that precedes the name column.
+        // On a narrow terminal, wide columns are printed below their row. The name column always stays in the row, and so does a
+        // column without a heading in front of it.
         var names = headings[0].Length == 0 ? 2 : 1;
         columns.RemoveAll(column => column >= names && _rows.All(row => row[column].Length == 0));
         while (columns.Count > names && Width(columns, NarrowGap) > width)
@@ -150,7 +151,9 @@ internal sealed class TextTable(params string[] headings)
         return wrapped;
     }
 
-    /// <summary>Prints the cells that moved below their row, several per line if they fit.</summary>
+    /// <summary>
+    /// Prints the cells that did not fit into their row on the lines below that row, several cells per line if they fit.
+    /// </summary>
     private static void PrintBelow(Terminal terminal, IEnumerable<string> cells)
     {
         var lines = new List<string>();

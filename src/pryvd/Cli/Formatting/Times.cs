@@ -15,7 +15,7 @@ internal static class Times
 
     private static DateTimeOffset? At(long milliseconds)
     {
-        // The year 9999, after which .NET has no dates.
+        // The last millisecond of the year 9999, which is the latest time that .NET can represent.
         const long last = 253_402_300_799_999;
         return milliseconds is > 0 and <= last ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds) : null;
     }

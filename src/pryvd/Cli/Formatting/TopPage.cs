@@ -76,7 +76,7 @@ internal sealed class TopPage(Terminal terminal)
     {
         List<string[]> rows =
         [
-            // Outages are in the rows below.
+            // Skip alerts about outages, because the rows for nodes and components already show them.
             .. status
                 .Needs.Where(alert => AlertText.IsCritical(alert) && !alert.Outage)
                 .Select(alert => new[] { AlertText.Name(alert), alert.Code, alert.Text }),

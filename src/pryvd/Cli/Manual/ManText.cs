@@ -18,7 +18,7 @@ internal sealed class ManText
 
     public ManText Paragraph(string text) => Line(".PP").Line(OneLine(text));
 
-    /// <summary>A term in bold, its argument in italics, and its meaning.</summary>
+    /// <summary>Adds a definition entry: the term in bold, its argument in italics, and then its description.</summary>
     public ManText Term(string term, string takes, string meaning) =>
         Line(".TP").Line($@"\fB{Escape(term)}\fR{(takes.Length == 0 ? "" : $@" \fI{Escape(takes)}\fR")}").Line(OneLine(meaning));
 

@@ -7,8 +7,8 @@ namespace Pryvd.Cli.Parsing;
 internal static class Synonyms
 {
     /// <summary>
-    /// Command aliases. Each entry contains the words that the user types and the equivalent pryvd command. An optional second
-    /// command applies when an argument follows.
+    /// Command aliases. Each entry contains the words that the user types and the equivalent pryvd command. If the entry has a
+    /// second pryvd command, that command is used when the typed words are followed by an argument.
     /// </summary>
     private static readonly (string Typed, string Meant, string? WithArgument)[] Translations =
     [
@@ -219,7 +219,10 @@ internal static class Synonyms
         return [.. args.Take(start), .. words];
     }
 
-    /// <summary>Finds a kubectl-style request for YAML output. Returns its index and its number of arguments.</summary>
+    /// <summary>
+    /// Finds the kubectl-style option that requests YAML output. Returns the option's index in the command line and the number of
+    /// words that it occupies.
+    /// </summary>
     private static (int At, int Length)? YamlFlag(List<string> words)
     {
         var at = words.FindIndex(word => word is "-oyaml" or "-o=yaml" or "--output=yaml" or "-o" or "--output");

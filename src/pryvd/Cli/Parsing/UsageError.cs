@@ -31,7 +31,10 @@ internal static class UsageError
         return isError ? CliException.Usage(Message(parsed), SeeHelp(parsed)) : null;
     }
 
-    /// <summary>Detects --help for an unknown command, which would otherwise print the help of its parent.</summary>
+    /// <summary>
+    /// Detects --help after an unknown command. Without this check, the parser would print the help of the parent command instead
+    /// of an error.
+    /// </summary>
     private static string? UnknownCommand(ParseResult parsed) =>
         parsed.CommandResult.Command.Subcommands.Count > 0
             ? parsed.UnmatchedTokens.FirstOrDefault(token => !token.StartsWith('-'))

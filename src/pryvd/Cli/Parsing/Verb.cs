@@ -13,7 +13,8 @@ internal sealed class Verb(string name, string description, params string[] exam
     public bool IsLinuxOnly { get; private init; }
 
     /// <summary>
-    /// Creates a placeholder for a command that needs a local daemon. Used on platforms that cannot run the daemon.
+    /// Creates a placeholder for a command that needs a local daemon. The placeholder is used on platforms that cannot run the
+    /// daemon.
     /// </summary>
     public static Verb LinuxOnly(string name) => new(name, "Only on Linux") { Hidden = true, IsLinuxOnly = true };
 

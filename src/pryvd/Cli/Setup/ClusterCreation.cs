@@ -93,7 +93,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         {
             setup.Report(first.Machine.Host, $"creating the cluster {name}");
 
-            // Discards the output, which contains a join token that is not needed here.
+            // Discard the output of 'pryvd init', which contains a join token that is not needed here.
             await first.Machine.RunAsync("create the cluster", $"pryvd init --cluster {ShellQuote.Quote(name)} >/dev/null");
         }
 
@@ -126,7 +126,8 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
 
     private async Task JoinAsync(NewNode node, NewNode first, string id)
     {
-        // Checks the membership again, because a join started by an interrupted command may have finished in the meantime.
+        // Check again whether the machine is already in the cluster. A join that an interrupted command started may have finished
+        // in the meantime.
         if (await ClusterIdAsync(node) == id)
         {
             return;

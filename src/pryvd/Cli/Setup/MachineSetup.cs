@@ -68,7 +68,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
 
     /// <summary>Checks that the machines reach each other and the cluster, and chooses the address of each machine.</summary>
     /// <param name="members">The addresses of the cluster's running members, by name.</param>
-    /// <param name="member">A member from which to test the opposite direction, or null.</param>
+    /// <param name="member">An existing cluster member from which to test the connections to the new machines, or null.</param>
     public async Task CheckPortsAsync(IReadOnlyDictionary<string, HostAndPort> members, RemoteMachine? member = null)
     {
         // Finds addresses that several machines share, such as those of virtual machines behind NAT. A shared address cannot
@@ -127,7 +127,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     }
 
     /// <summary>Shows what will be installed, asks for confirmation, and installs it on all machines in parallel.</summary>
-    /// <param name="outcome">The last sentence of the question.</param>
+    /// <param name="outcome">The last sentence of the confirmation prompt.</param>
     public async Task InstallAsync(string outcome)
     {
         var plans = _nodes.ToDictionary(
@@ -191,7 +191,8 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
 
     private async Task<NewNode> SurveyAsync(RemoteMachine machine)
     {
-        // The third word of SSH_CONNECTION is the address at which ssh reached the machine. sudo removes the variable.
+        // The third word of SSH_CONNECTION is the address at which ssh reached the machine. The script reads it without sudo,
+        // because sudo removes the variable.
         const string script = "id -u; id -un; echo \"${SSH_CONNECTION:-}\" | cut -d' ' -f3";
         var login = (await machine.RunAsync("log in with ssh", script)).Split('\n');
         if (login is not [var id, var user, var address, ..])

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Cli.Setup;
 
-/// <summary>A deb or rpm of pryvd on the local machine.</summary>
+/// <summary>A pryvd package file (deb or rpm) on the local machine.</summary>
 internal sealed partial record PackageFile(string Path)
 {
     private const string BuildFolder = "out";

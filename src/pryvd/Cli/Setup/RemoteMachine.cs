@@ -8,7 +8,10 @@ namespace Pryvd.Cli.Setup;
 /// <summary>Runs shell scripts on a machine through the user's ssh. Except on Windows, all scripts share one login.</summary>
 internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, CancellationToken stop) : IDisposable
 {
-    /// <summary>Separates a script's output from anything that the login shell prints first.</summary>
+    /// <summary>
+    /// A line that is printed before a script runs. It separates the script's output from anything that the login shell prints
+    /// first.
+    /// </summary>
     private const string Marker = "pryvd-script-begins";
 
     private const int MaxErrorLines = 8;
@@ -28,13 +31,15 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
     /// <summary>Whether scripts run through sudo.</summary>
     public bool UsesSudo { get; set; }
 
-    /// <summary>Null if sudo needs no password.</summary>
+    /// <summary>The password for sudo, or null if sudo needs no password.</summary>
     public string? SudoPassword { get; set; }
 
     private string ControlPath => Path.Combine(_folder.FullName, "c");
 
     /// <summary>Runs a script and returns its output.</summary>
-    /// <param name="what">The action, as in "could not install packages".</param>
+    /// <param name="what">
+    /// A description of the action for error messages, such as "install packages" in "could not install packages".
+    /// </param>
     /// <param name="input">The script's standard input. Use it for secrets, because other users can see arguments.</param>
     /// <exception cref="CliException">The script or the connection failed.</exception>
     public async Task<string> RunAsync(string what, string script, Stream? input = null)
@@ -67,8 +72,8 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
     }
 
     /// <summary>
-    /// Runs <paramref name="action"/> while a script runs. The script must print the line "ready", and exit when its input ends.
-    /// It therefore also exits if this process is killed.
+    /// Runs <paramref name="action"/> while a script runs on the machine. The script must print the line "ready", and must exit
+    /// when its standard input ends. This ensures that the script also exits if the local process is killed.
     /// </summary>
     public async Task WhileRunningAsync(string script, Func<Task> action)
     {
@@ -110,7 +115,8 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
             (false, _) => "",
             (true, null) => "sudo -n ",
 
-            // With -k, sudo always consumes the password, which would otherwise become the first line of the script's input.
+            // The option -k makes sudo read the password even if it has cached credentials. Otherwise the unread password would
+            // become the first line of the script's input.
             _ => "sudo -k -S -p '' ",
         };
         var body =

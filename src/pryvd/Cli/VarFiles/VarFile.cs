@@ -21,7 +21,7 @@ internal static class VarFile
 
     public const string SecretTag = "!secret";
 
-    /// <summary>Replaces a secret that was not revealed.</summary>
+    /// <summary>The placeholder that is written instead of a secret's value when secrets are not revealed.</summary>
     public const string Mask = "***";
 
     /// <exception cref="CliException">The text is not a valid variable file; the message includes line and column.</exception>
@@ -30,7 +30,7 @@ internal static class VarFile
     /// <summary>Writes the variables in sorted order, so that two exports of the same state are identical.</summary>
     public static string Write(IEnumerable<Var> vars) => VarFileWriter.Write(vars);
 
-    /// <summary>Whether a value is the mask of a secret and not a real value.</summary>
+    /// <summary>Whether a value is the placeholder (***) for a hidden secret, and not a real value.</summary>
     public static bool IsMask(JsonNode? value) =>
         value is JsonValue text && text.TryGetValue<string>(out var shown) && shown == Mask;
 }

@@ -8,8 +8,8 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Cli.VarFiles;
 
 /// <summary>
-/// Parses a variable file event by event, so that depth and count are bounded and every error has a line and column. Aliases are
-/// rejected, because a few of them can expand to gigabytes.
+/// Parses a variable file with a streaming YAML parser. This limits the nesting depth and the number of values, and gives every
+/// error a line and column. YAML aliases are rejected, because a few of them can expand to gigabytes.
 /// </summary>
 internal sealed class VarFileReader(string yaml)
 {

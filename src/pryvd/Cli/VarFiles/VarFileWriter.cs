@@ -34,8 +34,8 @@ internal static class VarFileWriter
     }
 
     /// <summary>
-    /// Masked secrets are written as comments, because other YAML readers do not know !secret and an import must leave those
-    /// secrets unchanged.
+    /// Writes the variables of one scope. Secrets with a hidden value are written as YAML comments, so that an import leaves them
+    /// unchanged. Comments also work with other YAML readers, which do not know the !secret tag.
     /// </summary>
     private static void Scope(IEmitter emitter, IEnumerable<Var> vars)
     {

@@ -114,8 +114,8 @@ internal static class BackupForget
     }
 
     /// <summary>
-    /// Returns the only cluster that has backups in the repository, and fails if there are several. Used with an explicit
-    /// location, when no daemon is contacted.
+    /// Returns the only cluster that has backups in the repository, and fails if there are several. Used when the user gives the
+    /// repository's location and no daemon is contacted.
     /// </summary>
     private static string? SingleCluster(IReadOnlyList<StoredBackup> stored) =>
         stored.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).ToList() is { Count: > 1 } several

@@ -7,7 +7,7 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The process that a node starts for a backup.</summary>
+/// <summary>The command for the helper process that a node starts to carry out a backup.</summary>
 [SupportedOSPlatform("linux")]
 internal static class BackupWorkVerb
 {

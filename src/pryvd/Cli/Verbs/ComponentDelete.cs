@@ -82,7 +82,8 @@ internal static class ComponentDelete
             );
             if (isPurge && reply.Notes.Count == 0)
             {
-                // Until 0.6: a node that runs 0.3 ignores the purge request, so report that the data was not deleted.
+                // Until 0.6: a node that runs release 0.3 ignores the request to delete the component's data, so report that the
+                // data was not deleted.
                 throw CliException.Failed(
                     $"The data of {Visible.Sanitize(component)} stays on its nodes: this node runs version 0.3.",
                     "Run the command on another node, or upgrade this one"

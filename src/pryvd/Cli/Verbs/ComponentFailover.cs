@@ -52,7 +52,7 @@ internal static class ComponentFailover
         });
     }
 
-    /// <summary>Describes the data that the failover loses, as far as it is known now.</summary>
+    /// <summary>Describes the data that will be lost by the failover, as far as that is known in advance.</summary>
     private static async Task<string> Loss(Call call, string name)
     {
         var reply = await call.Read(options =>

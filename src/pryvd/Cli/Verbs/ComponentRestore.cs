@@ -65,7 +65,8 @@ internal static class ComponentRestore
         var reply = await new CopyListing(call).OnNodesAsync(instance.Split('/')[0], measure: false);
         var retired = CopyCodes.Format(CopyRole.Retired);
 
-        // The followers of a replicated instance are emptied after the primary, so their previous data is dated later.
+        // A restore keeps the previous data of every replica. Choose the oldest of these copies, which is the primary's, because
+        // the followers are emptied after the primary.
         if (reply.Copies.Where(copy => copy.Job == job && copy.Role == retired).MinBy(copy => copy.TimeMs) is { } previous)
         {
             Report.Note(call.Terminal, $"'pryvd data restore {previous.Id}' undoes the restore of {instance}.");

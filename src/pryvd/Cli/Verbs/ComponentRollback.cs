@@ -50,13 +50,14 @@ internal static class ComponentRollback
             var previous = new FormerVersion { Component = component, Version = version };
             previous.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
 
-            // Until 0.6: while a node is older than 0.5, this command starts the restores itself.
+            // Until 0.6: if any node runs a release older than 0.5, the CLI itself starts the jobs that restore the data.
             var restorable =
                 call.Value(data) && !previous.WithData
                     ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes))
                     : [];
 
-            // Do not wait for health before the data is restored, because the previous version may fail with the newer data.
+            // Apply the previous version without waiting for it to become healthy. That version may fail until its data has been
+            // restored too.
             await new ApplyFlow(call, ComponentFiles.None, previous).Run(
                 call.Value(yes),
                 call.Value(detach) || restorable.Count > 0,

@@ -75,7 +75,9 @@ internal static class ComponentScale
         });
     }
 
-    /// <summary>Returns null if the cluster runs a newer version whose specs this CLI cannot read.</summary>
+    /// <summary>
+    /// Parses the component's spec. Returns null if the cluster runs a newer release whose specs this CLI cannot read.
+    /// </summary>
     private static ComponentSpec? SpecOf(Component? component)
     {
         try
@@ -92,7 +94,9 @@ internal static class ComponentScale
     /// Builds a warning that new instances start with empty data, so that a second database is not mistaken for a replica of the
     /// first.
     /// </summary>
-    /// <returns>Null if no new instance stores data, or if the count will be rejected.</returns>
+    /// <returns>
+    /// The warning, or null if no new instance stores data or the cluster will reject the instance count anyway.
+    /// </returns>
     private static string? EmptyDataWarning(ComponentSpec spec, int count)
     {
         if (!spec.KeepsData || count <= spec.Count || count > ComponentSpec.MaxCount || spec.Count == 0)

@@ -91,8 +91,8 @@ internal static class ComponentTrigger
         {
             var instances = now.Values.SelectMany(component => component.Instances).ToList();
 
-            // Detect a new execution by a changed start time rather than a later one, because the cluster clock may have been set
-            // back. The component may also have been stopped.
+            // A new execution is recognized by a start time that differs from the previous one. It need not be later, because the
+            // cluster clock may have been set back. There may be no new execution at all if the component was stopped.
             foreach (
                 var instance in instances.Where(instance =>
                     pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last
@@ -107,8 +107,8 @@ internal static class ComponentTrigger
                 );
             }
 
-            // Skips exited instances when checking for stuck instances, because their retries are limited. In contrast, an
-            // instance that cannot start is retried until an operator fixes the cause.
+            // Instances that have exited do not count as stuck, because they are retried only a limited number of times. An
+            // instance that cannot start does count, because it is retried until an operator fixes the cause.
             var remaining = instances.FindAll(instance => pending.ContainsKey(instance.Id));
             stuck.Update(remaining.FindAll(instance => !ComponentFormatter.HasExited(instance)));
             if (pending.Count == 0)

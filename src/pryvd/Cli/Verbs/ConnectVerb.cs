@@ -6,7 +6,10 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The remote end of <see cref="SshPipe"/>.</summary>
+/// <summary>
+/// The command that <see cref="SshPipe"/> runs on the remote machine. It connects standard input and output to the daemon's
+/// socket.
+/// </summary>
 internal static class ConnectVerb
 {
     public static Verb Create(GlobalOptions globals)
@@ -40,7 +43,7 @@ internal static class ConnectVerb
         }
         catch (SocketException refused)
         {
-            // Wrapped so that the user sees the usual message for an unreachable daemon.
+            // Wrap the socket error in an RpcException, so that the user sees the usual message for an unreachable daemon.
             throw new RpcException(new Status(StatusCode.Unavailable, refused.Message, refused));
         }
     }

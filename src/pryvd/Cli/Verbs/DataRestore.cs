@@ -71,8 +71,8 @@ internal static class DataRestore
             return await JobStart.FollowAsync(call, started, options.Detach, $"fails {copy.Instance} over to its standby");
         }
 
-        // A restore job requires the instance's marker file. A folder without that file is used directly as the data folder
-        // instead.
+        // A restore job needs the marker file that identifies a folder as an instance's data. A folder without that file is
+        // instead adopted directly as the instance's data folder.
         if (!copy.HasMarker && copy.Tree.Length == 0)
         {
             var adoption = new DecideDataRequest

@@ -48,7 +48,8 @@ internal static class EventWatch
         });
     }
 
-    // The watch starts with a known position, so that a disconnect before the first event loses nothing.
+    // Returns the position of the newest event. The watch starts from this position, so that no event is lost if the connection
+    // breaks before the first event arrives.
     private static async Task<string> NewestPosition(Call call)
     {
         var request = new ListEventsRequest

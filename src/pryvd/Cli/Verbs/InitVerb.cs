@@ -6,7 +6,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class InitVerb
 {
-    // Long enough to generate the certificate authority's keys and write them to disk.
+    // Timeout for creating the cluster. It is long enough to generate the certificate authority's keys and write them to disk.
     private static readonly TimeSpan InitTimeout = TimeSpan.FromSeconds(60);
 
     public static Verb Create(GlobalOptions globals)

@@ -5,7 +5,10 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>Prints the man pages for the packages. Hidden from help, because users read the pages with man.</summary>
+/// <summary>
+/// Prints the man pages that are shipped in the deb and rpm packages. The command is hidden from the help, because users read the
+/// pages with man.
+/// </summary>
 internal static class ManVerb
 {
     private const string ProgramPageName = "pryvd";

@@ -43,7 +43,8 @@ internal static class NodeDrain
     }
 
     /// <summary>
-    /// Waits for the drain to finish. The drain runs as a job, unless a node in the cluster is too old to support jobs.
+    /// Waits for the node's drain to finish. The drain runs as a cluster job, unless a node in the cluster is too old to support
+    /// jobs.
     /// </summary>
     private static async Task<IReadOnlyList<string>> Wait(
         Call call,
@@ -63,7 +64,8 @@ internal static class NodeDrain
         }
         catch (Exception) when (call.Stop.IsCancellationRequested)
         {
-            // On Ctrl-C, wait for the task that follows the job, because that task tells the user that the job continues.
+            // On Ctrl-C, wait for the task that displays the job's progress, so that it can tell the user that the job continues
+            // in the cluster.
             await end.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }

@@ -6,7 +6,7 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The helper process that a node starts after the take-over of a compose project was interrupted.</summary>
+/// <summary>The helper process that a node starts after the migration of a compose project to pryvd was interrupted.</summary>
 [SupportedOSPlatform("linux")]
 internal static class TakeOverEndVerb
 {

@@ -54,7 +54,7 @@ internal static class TokenCreate
             );
             if (nodes > 1 && reply.Count != nodes)
             {
-                // An older leader ignores the count.
+                // A leader older than release 0.5 ignores the requested number of nodes and creates a token for a single node.
                 throw CliException.Failed(
                     "The leader runs a version before 0.5, whose tokens admit only one node.",
                     "upgrade all nodes, then run the command again"

@@ -9,7 +9,8 @@ namespace Pryvd.Cli.Verbs;
 internal static class UserMove
 {
     /// <summary>
-    /// The job step at which the user is assigned to the new instance. Only the data in the old instance remains to be deleted.
+    /// The step of a move job from which the user belongs to the new instance. The CLI stops waiting at this step, because the
+    /// job only has to delete the user's data from the old instance.
     /// </summary>
     private const string MovedStep = "keep";
 

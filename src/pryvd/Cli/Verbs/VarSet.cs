@@ -136,7 +136,7 @@ internal static class VarSet
         PrintNotes(call, reply.Notes);
     }
 
-    /// <summary>Prints the notes that the daemon returned for a write.</summary>
+    /// <summary>Prints the informational messages that the daemon returned after setting variables.</summary>
     public static void PrintNotes(Call call, IEnumerable<string> notes) =>
         notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
 }

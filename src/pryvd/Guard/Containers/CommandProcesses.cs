@@ -4,24 +4,24 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Terminates the processes of a command in a container without leaving orphans. The container's main process would inherit them,
-/// and PostgreSQL treats an orphan killed by a signal as a crash of its own. Each process is therefore signalled only after it
-/// has reaped its children.
+/// Terminates the processes of a command in a container without leaving orphans. Orphans would be inherited by the container's
+/// main process. If that process is PostgreSQL, it treats an orphan killed by a signal as a database crash. Each process is
+/// therefore signalled only after it has reaped its children.
 /// </summary>
 internal sealed class CommandProcesses
 {
     private const int ReapTimeoutMs = 2_000;
 
     /// <summary>
-    /// Maximum time that child processes get to handle a signal before their parent, which the signal would terminate, is
-    /// signalled.
+    /// How long child processes get to handle a signal. After this time their parent is signalled too, even though the signal
+    /// terminates it.
     /// </summary>
     private const int CleanupTimeoutMs = 60_000;
 
     private const int MaxDepth = 64;
     private const int StackBytes = 512 << 10;
 
-    /// <summary>SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM.</summary>
+    /// <summary>The signals that ask a process to terminate: SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM.</summary>
     private static readonly int[] _endingSignals = [PosixSignals.HangUp, 2, 3, PosixSignals.Kill, PosixSignals.Terminate];
 
     private readonly int _signal;
@@ -30,7 +30,7 @@ internal sealed class CommandProcesses
     private CommandProcesses(int signal) => _signal = signal;
 
     /// <summary>Kills the processes and waits until that is done, which can take seconds.</summary>
-    /// <param name="isOurs">Tests the marker, given as NAME=VALUE.</param>
+    /// <param name="isOurs">Returns whether an environment entry (NAME=VALUE) identifies a process of the command.</param>
     /// <returns>Whether any process was killed.</returns>
     public static bool Kill(Func<string, bool> isOurs)
     {
@@ -40,7 +40,7 @@ internal sealed class CommandProcesses
     }
 
     /// <summary>Sends a signal to the processes, without waiting.</summary>
-    /// <param name="isOurs">Tests the marker, given as NAME=VALUE.</param>
+    /// <param name="isOurs">Returns whether an environment entry (NAME=VALUE) identifies a process of the command.</param>
     public static void Signal(Func<string, bool> isOurs, int signal)
     {
         if (_endingSignals.Contains(signal))
@@ -53,8 +53,8 @@ internal sealed class CommandProcesses
         }
     }
 
-    // Signals the processes on a dedicated thread, because ptrace releases all traced processes when the thread ends. An exiting
-    // guard waits for a kill to finish.
+    // Signals the processes on a dedicated thread, so that ptrace releases all traced processes when the thread ends. If the
+    // signal is SIGKILL, the guard waits for this thread before it exits.
     private static Thread? Start(List<int> roots, int signal)
     {
         if (roots.Count == 0)
@@ -73,8 +73,8 @@ internal sealed class CommandProcesses
     }
 
     /// <summary>
-    /// Returns the root processes of the command. Orphans that the container's main process has already inherited are left
-    /// running.
+    /// Returns the topmost processes of the command. Orphans that the container's main process has already inherited are omitted,
+    /// so they keep running.
     /// </summary>
     private static List<int> RootsOf(Func<string, bool> isOurs)
     {

@@ -8,9 +8,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// A short command in a container. The engine runs it like 'docker exec', with the container's user, groups, working directory,
-/// limits and confinement. It occupies a thread while it runs. Processes that it leaves in the container keep running, unless the
-/// command was killed.
+/// A short command in a container. The container engine runs the command like 'docker exec', with the container's user, groups,
+/// working directory, limits and confinement. The command occupies a thread while it runs. Processes that it leaves behind keep
+/// running, unless the command was killed.
 /// </summary>
 /// <param name="container">A running container.</param>
 /// <param name="request">The command. Its environment is added to that of the container.</param>
@@ -65,7 +65,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }
         catch (EngineUnresponsiveException)
         {
-            // If the command's processes exist, the command itself timed out. Otherwise the engine was too slow.
+            // The wait ended without a result. If the command's processes exist, the command itself timed out. If they do not,
+            // the container engine was too slow to start it.
             if ((_connection.IsAborted || RemainingMs == 0) && Kill())
             {
                 _pendingExecId = "";
@@ -76,7 +77,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }
         catch (Exception closed) when (closed is IOException or UnauthorizedAccessException)
         {
-            // The caller no longer reads the output.
+            // Kill the command, because the client no longer reads its output.
             _ = Kill();
             return null;
         }
@@ -112,8 +113,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }.Start();
 
     /// <summary>
-    /// Waits until the command is neither running nor able to start. An engine that did not answer may still have the command
-    /// queued.
+    /// Waits until the command has ended and can no longer start. A container engine that did not answer may still have the
+    /// command queued, and could start it later.
     /// </summary>
     public void Finish()
     {

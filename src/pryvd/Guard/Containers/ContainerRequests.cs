@@ -90,7 +90,9 @@ internal static class ContainerRequests
     public static string InstanceOf(GuardContainerOrder request) =>
         $"{InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal) with { Part = request.Order.Part }}";
 
-    /// <summary>A request for a container that never runs, used to read files from an image.</summary>
+    /// <summary>
+    /// Builds the request that creates a container that is never started. Such a container is used to read files from an image.
+    /// </summary>
     public static byte[] Empty(string image) =>
         System.Text.Encoding.UTF8.GetBytes(
             new JsonObject
@@ -102,8 +104,9 @@ internal static class ContainerRequests
         );
 
     /// <summary>
-    /// Returns the size of each of the engine's two log files. The engine may lose lines when it rotates a file, so the files are
-    /// large: together they match the size of the instance's log. A minimum size protects against short bursts of output.
+    /// Returns the size of each of the container engine's two log files. The files are large, because the engine may lose lines
+    /// when it rotates a file. Together they are as large as the instance's log. A minimum size protects against short bursts of
+    /// output.
     /// </summary>
     private static long LogBytes(GuardOrder request) =>
         Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
@@ -129,8 +132,8 @@ internal static class ContainerRequests
                     }),
                 ]),
 
-            // Uses the older Binds syntax, because only that syntax supports SELinux labels. The option Z makes a folder private
-            // to one container. Parts use the option z, because they may share a folder.
+            // Use the older Binds syntax, because only that syntax supports SELinux labels. The option Z makes a folder private
+            // to one container. The parts of an instance use the option z instead, because they may share a folder.
             ["Binds"] = hasSeLinux
                 ? StringArray(
                     request.Mounts.Select(mount =>

@@ -3,10 +3,10 @@ using System.Text.Json;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>The state of a container as its engine reports it.</summary>
-/// <param name="Status">created, running, paused, exited, ...</param>
+/// <param name="Status">The status as the container engine names it, such as created, running, paused or exited.</param>
 /// <param name="Pid">Host pid of the main process, or 0 if there is none.</param>
 /// <param name="ExitCode">As in a shell: 128 plus the signal number if a signal killed the process.</param>
-/// <param name="Guard">Marker of the guard that owns the container, or null if no guard does.</param>
+/// <param name="Guard">The id of the guard that owns the container, or null if no guard does.</param>
 internal sealed record ContainerState(string Id, string Status, int Pid, int ExitCode, bool IsOutOfMemory, string? Guard)
 {
     /// <summary>The instance id from the container's label, if present.</summary>

@@ -8,8 +8,8 @@ namespace Pryvd.Guard.Containers;
 /// engine cannot block the guard.
 /// </summary>
 /// <param name="log">Receives the container's output.</param>
-/// <param name="runs">Notified on the guard's main thread.</param>
-/// <param name="inbox">The main thread's inbox.</param>
+/// <param name="runs">The guard's process manager, which is notified of changes on the guard's main thread.</param>
+/// <param name="inbox">The queue through which other threads pass work to the guard's main thread.</param>
 internal sealed class ContainerSupervisor(Run run, Container container, ContainerLog log, Runs runs, Inbox inbox)
 {
     private const int StackBytes = 256 << 10;
@@ -79,7 +79,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         }
         catch (GuardException)
         {
-            // Ignore the error. The agent repeats its stop request, which unpauses the container again.
+            // Ignore the error. The daemon repeats its stop request, which tries to unpause the container again.
         }
         finally
         {
@@ -140,7 +140,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         _ = TryRemove();
     }
 
-    /// <summary>Removes the network that the container shared with the other parts.</summary>
+    /// <summary>Removes the network that this container shared with the containers of the instance's other parts.</summary>
     public void LeaveNetwork() =>
         new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
 
@@ -173,7 +173,8 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
             }
             else if (state is not null)
             {
-                // The container was restarted manually. Remove it, so that the agent starts it again properly.
+                // The container was restarted manually, outside pryvd. Remove it, so that the daemon starts the instance again in
+                // the normal way.
                 container.Remove();
                 state = null;
             }
@@ -196,7 +197,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         }
         catch (EngineException)
         {
-            // The container's state is checked next.
+            // Ignore the error from copying the output. The container's state is checked next and explains any failure better.
         }
     }
 

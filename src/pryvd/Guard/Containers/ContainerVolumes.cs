@@ -67,7 +67,8 @@ internal sealed class ContainerVolumes(Engine engine, string container)
             }
             catch (GuardException)
             {
-                // The volume is in use elsewhere, or the engine is down. The next start recreates the volume.
+                // The volume cannot be removed, because it is in use elsewhere or the container engine is down. The next start of
+                // the container recreates the volume.
             }
         }
     }

@@ -7,8 +7,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Client for a container engine on its Unix socket: docker, or podman, which has the same API. HTTP 1.0 keeps the client small,
-/// because a response ends with its connection. Calls block, and time out if the engine sends nothing for a while.
+/// Client for a container engine on its Unix socket: docker, or podman, which has the same API. The client uses HTTP 1.0, which
+/// is simple to parse because a response ends when its connection closes. Calls block, and time out if the engine sends nothing
+/// for a while.
 /// </summary>
 /// <param name="path">Path of the socket.</param>
 internal sealed class Engine(string path)
@@ -34,13 +35,14 @@ internal sealed class Engine(string path)
             }
             catch (EngineException notFound) when (notFound.Message.Contains("no such container", StringComparison.Ordinal))
             {
-                // podman returns this error while it is removing a container.
+                // Treat the container as missing, because podman returns this error while it is removing the container.
                 return null;
             }
             catch (EngineException ending)
                 when (tries < MaxAttempts && ending.Message.Contains("no such process", StringComparison.Ordinal))
             {
-                // podman returns this error if the container's process exits during the inspection.
+                // Retry after a short delay, because podman returns this error if the container's process exits during the
+                // inspection.
                 _ = Sys.Poll([], 0, RetryDelayMs);
             }
         }

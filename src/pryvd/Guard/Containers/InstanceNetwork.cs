@@ -15,10 +15,14 @@ namespace Pryvd.Guard.Containers;
 /// <param name="guard">The id of this guard.</param>
 internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 {
-    /// <summary>The start of the interface name of every isolated network, by which firewall rules match them.</summary>
+    /// <summary>
+    /// The prefix of the bridge interface name of every isolated network. Firewall rules match these networks by this prefix.
+    /// </summary>
     public const string IsolatedBridgePrefix = "pryvdc";
 
-    /// <summary>With the prefix, this fits the 15 characters that an interface name may have.</summary>
+    /// <summary>
+    /// Number of hash bytes in a bridge interface name. Together with the prefix, the name fits the limit of 15 characters.
+    /// </summary>
     private const int BridgeHashBytes = 4;
 
     private const int MaxAttempts = 5;
@@ -38,8 +42,8 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     public bool IsIsolated { get; init; }
 
     /// <summary>
-    /// Blocks <see cref="Remove"/> until <see cref="EndJoin"/> is called, because the engine considers the network unused until a
-    /// container runs.
+    /// Prevents <see cref="Remove"/> from deleting the network until <see cref="EndJoin"/> is called. This is needed because the
+    /// container engine considers the network unused until a container runs in it.
     /// </summary>
     public void BeginJoin()
     {
@@ -180,8 +184,8 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     /// <summary>
     /// Whether the network belongs to the compose project that this component replaced, and contains no other containers. Such a
-    /// network is reused. It cannot be deleted, because the project needs it for a rollback, and a second network cannot use the
-    /// same subnet.
+    /// network is reused, because a second network cannot have the same subnet. Deleting it is not an option, because the project
+    /// needs it if the migration is rolled back.
     /// </summary>
     private bool IsFromComposeProject(string project, JsonElement network, string range)
     {

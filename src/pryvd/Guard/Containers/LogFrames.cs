@@ -6,7 +6,7 @@ namespace Pryvd.Guard.Containers;
 /// Splits a container's output stream into entries. Each entry has an eight-byte header: the stream, three zeros, and the
 /// big-endian length.
 /// </summary>
-/// <param name="isTerminal">Whether the container has a terminal. Its entries are then lines without a header.</param>
+/// <param name="isTerminal">Whether the container has a terminal. If so, each entry is a line of text without a header.</param>
 internal sealed class LogFrames(bool isTerminal = false)
 {
     private const int HeaderBytes = 8;
@@ -72,8 +72,8 @@ internal sealed class LogFrames(bool isTerminal = false)
 
         if (_length - at > MaxEntryBytes)
         {
-            // The line is too long, for example a progress bar that never prints a newline. Emit the buffered text, and retain
-            // the timestamp for the rest of the entry.
+            // The line is too long for the buffer, for example a progress bar that never prints a newline. Emit the buffered text
+            // as one entry, and reuse its timestamp for the rest of the line.
             take("stdout", _bytes.AsSpan(at, _length - at));
             _length = at + _bytes.AsSpan(at, _length - at).IndexOf((byte)' ') + 1;
         }

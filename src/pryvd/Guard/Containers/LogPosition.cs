@@ -13,7 +13,8 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     private const int SecondCharacters = 19;
     private const int TimeCharacters = 29;
 
-    // In UTC, as 2026-01-31T12:00:00.123456789. Strings of equal length sort chronologically.
+    // The timestamp of the last copied entry, in UTC, such as 2026-01-31T12:00:00.123456789. Strings of equal length sort
+    // chronologically.
     private string _time = "";
     private int _copiedAtTime;
 
@@ -36,7 +37,8 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             (_time, _copiedAtTime) = (time, count);
         }
 
-        // Handles a saved timestamp that lies in the future. Guards of version 0.2 treated podman's local times as UTC.
+        // Correct a saved timestamp that lies in the future by subtracting the time zone offset. Guards of release 0.2 saved
+        // podman's local times as if they were UTC.
         if (_time.Length == SecondCharacters && SecondOf(_time) > clock.GetUtcNow())
         {
             _time = Text(SecondOf(_time) - clock.LocalTimeZone.GetUtcOffset(clock.GetUtcNow()));
@@ -45,10 +47,13 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         return this;
     }
 
-    /// <summary>Called before each read, which restarts at the saved timestamp.</summary>
+    /// <summary>
+    /// Must be called before each read of the container's log. A read starts at the saved timestamp, so the entries already
+    /// copied with that timestamp must be skipped.
+    /// </summary>
     public void BeginRead() => _toSkip = _copiedAtTime;
 
-    /// <summary>Counts an entry. Returns false if it has already been copied.</summary>
+    /// <summary>Advances the position past a log entry. Returns false if the entry has already been copied.</summary>
     /// <param name="time">In RFC 3339 format, in any time zone.</param>
     public bool IsNew(ReadOnlySpan<byte> time)
     {
@@ -60,7 +65,8 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             return false;
         }
 
-        // Docker repeats entries when it rotates its log file. An older timestamp is a new entry only if the clock was set back.
+        // Docker repeats entries when it rotates its log file. An entry with an older timestamp is therefore treated as a
+        // duplicate, unless the system clock was set back.
         if (
             comparison < 0
             && time.Length > SecondCharacters + 1

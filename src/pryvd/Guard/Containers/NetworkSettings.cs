@@ -99,8 +99,8 @@ internal static class NetworkSettings
     }
 
     /// <summary>
-    /// Derives a stable MAC address. Otherwise other containers would keep sending to the previous container's MAC for half a
-    /// minute. Docker handles this itself, but podman does not.
+    /// Derives a stable MAC address from the IP address. With a new MAC after each restart, other containers would keep sending
+    /// to the old MAC for half a minute. Docker handles this itself, but podman does not.
     /// </summary>
     private static string MacAddressOf(string address) =>
         $"02:42:{string.Join(':', IPAddress.Parse(address).GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))}";

@@ -27,8 +27,11 @@ internal static class Namespaces
     private const int InterfaceFlagsOffset = 16;
     private const byte InterfaceUp = 1;
 
-    /// <summary>Creates a network with only a loopback interface, a copy of the mount table, and empty shared memory.</summary>
-    /// <exception cref="GuardException">The kernel refused.</exception>
+    /// <summary>
+    /// Moves the calling thread into new namespaces: a network with only a loopback interface, a copy of the mount table, and
+    /// empty shared memory.
+    /// </summary>
+    /// <exception cref="GuardException">The kernel refused to enter the namespaces.</exception>
     public static void Create()
     {
         Require(Unshare(CloneNewNetwork | CloneNewMount | CloneNewIpc), "create namespaces, which needs root");
@@ -49,12 +52,14 @@ internal static class Namespaces
 
     /// <summary>Joins the namespaces that <see cref="Create"/> made for another process.</summary>
     /// <returns>False, with nothing changed, if the process has exited.</returns>
-    /// <exception cref="GuardException">The kernel refused.</exception>
+    /// <exception cref="GuardException">The kernel refused to enter the namespaces.</exception>
     public static bool TryJoin(int pid) => TryEnter(pid, Network, Ipc, Mount);
 
-    /// <summary>Joins namespaces of a process.</summary>
-    /// <returns>False, with nothing changed, if the process has exited or shares one of them with the guard.</returns>
-    /// <exception cref="GuardException">The kernel refused.</exception>
+    /// <summary>Moves the calling thread into the given kinds of namespaces of another process.</summary>
+    /// <returns>
+    /// False if the process has exited or shares one of these namespaces with the guard. Nothing is changed in that case.
+    /// </returns>
+    /// <exception cref="GuardException">The kernel refused to enter the namespaces.</exception>
     public static bool TryEnter(int pid, params string[] kinds)
     {
         var files = kinds.Select(kind => Sys.Open(PathOf(pid, kind), Sys.ReadOnly | Sys.CloseOnExec, 0)).ToList();
@@ -65,7 +70,8 @@ internal static class Namespaces
                 return false;
             }
 
-            // Only a thread with its own working directory may change its mount namespace.
+            // Give this thread its own working directory first. The kernel does not let a thread change its mount namespace while
+            // it shares its working directory with other threads.
             Require(Unshare(CloneFs), "detach a thread");
             files.ForEach(file => Require(SetNamespace(file, 0), "join the namespaces of its other programs"));
             return true;
@@ -87,7 +93,10 @@ internal static class Namespaces
 
     private static string PathOf(int pid, string kind) => string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/ns/{kind}");
 
-    /// <summary>The path /proc/self describes the main thread, which never changes its namespaces.</summary>
+    /// <summary>
+    /// Whether the namespace file refers to the guard's own namespace. The comparison uses /proc/self, which describes the main
+    /// thread, and the main thread never changes its namespaces.
+    /// </summary>
     private static bool IsOwn(int file, string kind) =>
         new FileInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{file}")).LinkTarget
         == new FileInfo($"/proc/self/ns/{kind}").LinkTarget;

@@ -7,9 +7,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Isolation;
 
 /// <summary>
-/// Forwards TCP ports of the node into the network of an isolated program. A port is open only while the program listens, so that
-/// a TCP check gives the true answer. Only clients on this node are accepted, because the program sees every client as local and
-/// may trust it.
+/// Forwards TCP ports of the node into the network namespace of an isolated program. A port is open only while the program
+/// listens on it, so that a TCP health check is accurate. Only clients on this node are accepted, because the program sees every
+/// client as local and may trust it.
 /// </summary>
 /// <param name="pid">The main process of the program.</param>
 internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forwarding, GuardLog log)
@@ -26,7 +26,7 @@ internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forward
 
     public void Start() => RunOnThread(AcceptUntilStopped);
 
-    /// <summary>Closes the ports within a moment. Open connections end when the program closes them.</summary>
+    /// <summary>Closes the listening ports shortly after this call. Open connections end when the program closes them.</summary>
     public void Stop() => _isStopped = true;
 
     private void AcceptUntilStopped()
@@ -86,7 +86,10 @@ internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forward
         }
     }
 
-    /// <summary>Returns null if the port is in use, for example by the previous run. The next refresh tries again.</summary>
+    /// <summary>
+    /// Starts listening on a port. Returns null if the port is in use, for example by the program's previous process. The next
+    /// periodic check tries again.
+    /// </summary>
     private Socket? TryListen(int port)
     {
         var address = IPAddress.TryParse(forwarding.Host, out var parsed) ? parsed : IPAddress.Loopback;
@@ -177,7 +180,10 @@ internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forward
         }
     }
 
-    /// <summary>Copies until one side closes or fails, and then tells the receiver that nothing more follows.</summary>
+    /// <summary>
+    /// Copies data from one socket to the other until either closes or fails. Then signals the end of the stream to the receiving
+    /// socket.
+    /// </summary>
     private static void Copy(Socket from, Socket to)
     {
         var buffer = new byte[BufferBytes];
@@ -192,7 +198,7 @@ internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forward
         }
         catch (Exception end) when (end is SocketException or ObjectDisposedException)
         {
-            // The other direction has ended, which closes both sockets.
+            // Copying in the opposite direction has ended and has closed both sockets.
         }
     }
 

@@ -6,8 +6,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Isolation;
 
 /// <summary>
-/// Builds the file system that the plain processes of an isolated clone see. The machine's files are read-only. The folders in
-/// which programs keep sockets and temporary files are empty and private, and the data of other components is hidden.
+/// Builds the file system for those processes of an isolated clone that run outside containers. The machine's files are
+/// read-only. The folders for sockets and temporary files are empty and private, and the data of other components is hidden.
 /// </summary>
 internal static class PrivateMounts
 {
@@ -18,7 +18,9 @@ internal static class PrivateMounts
     private const nuint Recursive = 0x4000;
     private const nuint Slave = 0x80000;
 
-    /// <summary>The number of mount_setattr, which is the same on all architectures. It exists since Linux 5.12.</summary>
+    /// <summary>
+    /// The system call number of mount_setattr, which is the same on all architectures. The call exists since Linux 5.12.
+    /// </summary>
     private const nint SetMountAttributes = 442;
     private const nint CurrentFolder = -100;
     private const nint WholeTree = 0x8000;
@@ -30,7 +32,7 @@ internal static class PrivateMounts
     private static readonly string[] TemporaryFolders = ["/tmp", "/var/tmp", "/dev/shm", RuntimeFolder];
 
     /// <summary>Changes the mounts of the calling thread, which must have called <see cref="Namespaces.Create"/>.</summary>
-    /// <exception cref="GuardException">The kernel refused.</exception>
+    /// <exception cref="GuardException">The kernel refused to change the mounts.</exception>
     public static void Apply(GuardIsolation isolation)
     {
         if (new FileInfo("/proc/thread-self/ns/mnt").LinkTarget == new FileInfo("/proc/self/ns/mnt").LinkTarget)
@@ -40,7 +42,8 @@ internal static class PrivateMounts
 
         Namespaces.Require(Mount(null, "/", null, Slave | Recursive, null), "detach its mounts from the machine");
 
-        // Open the folders before they are covered. The runtime loads code from the folder of the program on demand.
+        // Open the folders that must stay visible before other mounts hide them. They include pryvd's program folder, because the
+        // .NET runtime loads code from it on demand.
         var visible = Open([isolation.DataFolder, AppContext.BaseDirectory]);
         var writable = Open(isolation.Writable);
         var runtimeFolders = Directory.Exists(RuntimeFolder) ? Directory.GetDirectories(RuntimeFolder) : [];
@@ -64,7 +67,7 @@ internal static class PrivateMounts
         }
     }
 
-    /// <summary>Opens those of the folders that exist.</summary>
+    /// <summary>Opens each of the given folders, skipping any that do not exist.</summary>
     private static List<(string Path, int File)> Open(IEnumerable<string> folders) =>
         [
             .. folders

@@ -4,16 +4,17 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Isolation;
 
 /// <summary>
-/// Starts the plain processes of an isolated clone. All programs, checks and hooks of one instance share one set of namespaces,
-/// which exists for as long as any of them runs. The guard therefore keeps no record of it.
+/// Starts those processes of an isolated clone that run outside containers. All programs, health checks and hooks of one instance
+/// share one set of Linux namespaces. The namespaces exist as long as any of these processes runs, so the guard does not need to
+/// track them.
 /// </summary>
 internal static class Sandbox
 {
     /// <summary>
     /// Calls a function that starts a process, in the namespaces of the instance. The caller is blocked meanwhile.
     /// </summary>
-    /// <param name="isolation">Null for a program that is not isolated.</param>
-    /// <param name="alive">All runs that have not ended.</param>
+    /// <param name="isolation">The isolation settings, or null for a program that is not isolated.</param>
+    /// <param name="alive">All programs that the guard supervises and that are still running.</param>
     /// <returns>The result of the function.</returns>
     /// <exception cref="GuardException">The namespaces could not be entered, or the process could not be started.</exception>
     public static int Spawn(GuardIsolation? isolation, IEnumerable<Run> alive, Func<int> spawn)

@@ -11,11 +11,13 @@ internal static class Listeners
     private const string Listening = "0A";
     private static readonly string[] _tables = ["/proc/net/tcp", "/proc/net/tcp6"];
 
-    /// <summary>Whether any process listens on the port. Unlike finding that process, this needs no privileges.</summary>
+    /// <summary>
+    /// Whether any process listens on the port. This check needs no privileges, whereas identifying the process does.
+    /// </summary>
     public static bool IsTaken(int port) => SocketsOf(port).Count > 0;
 
     /// <summary>Returns the ports on which any process of a network namespace listens.</summary>
-    /// <param name="folder">The folder with the tables of that namespace: /proc/PID/net.</param>
+    /// <param name="folder">The folder with the socket tables of the network namespace: /proc/PID/net.</param>
     public static HashSet<int> PortsIn(string folder) =>
         [
             .. _tables
@@ -29,7 +31,7 @@ internal static class Listeners
 
     /// <summary>
     /// Finds a process that listens on the port and started before the given time. Returns null if no process listens. Also
-    /// returns null if a newer process listens too, because the instance then owns the port.
+    /// returns null if a process that started later listens too, because that process is assumed to be the instance itself.
     /// </summary>
     /// <param name="ticks">Start time as in <see cref="ProcessStat"/>.</param>
     public static int? FindOlderListener(int port, long ticks)

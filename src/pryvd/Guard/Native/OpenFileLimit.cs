@@ -24,8 +24,9 @@ internal static class OpenFileLimit
     }
 
     /// <summary>
-    /// The command prefix for an instance: prlimit (util-linux) sets its own limit and then execs the program. posix_spawn cannot
-    /// set limits, and the guard's limits apply to all its threads. Without prlimit, the program inherits the guard's limit.
+    /// The command prefix that lowers the open-file limit of an instance: prlimit (util-linux) sets its own limit and then
+    /// executes the program. A wrapper is needed because posix_spawn cannot set limits, and changing the guard's own limit would
+    /// affect all its threads. If prlimit is not installed, the program inherits the guard's limit.
     /// </summary>
     public static IReadOnlyList<string> WrapperCommand { get; } =
         _prlimitPaths.FirstOrDefault(File.Exists) is { } prlimit && Sys.GetLimits(NoFileResource, out var own) == 0

@@ -24,7 +24,7 @@ internal sealed class ProcessHandle : IDisposable
 
     public int Descriptor { get; private set; }
 
-    /// <summary>Null when there is no such process.</summary>
+    /// <summary>Opens a pidfd for the process. Returns null if the process does not exist.</summary>
     public static ProcessHandle? Open(int pid)
     {
         var descriptor = (int)Sys.Call(PidfdOpenSyscall, pid, 0);

@@ -12,7 +12,7 @@ internal static class ProcessTable
 
     public static string BootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
-    /// <summary>Null when there is no such process, or only a zombie.</summary>
+    /// <summary>Reads the status of a process. Returns null if the process does not exist or is a zombie.</summary>
     public static ProcessStat? Find(int pid)
     {
         try
@@ -26,13 +26,15 @@ internal static class ProcessTable
     }
 
     /// <summary>
-    /// Returns all processes whose initial environment contains one of these NAME=VALUE entries, with the entry.
+    /// Returns all processes whose initial environment contains one of these NAME=VALUE entries. Each result includes the
+    /// matching entry.
     /// </summary>
     public static IEnumerable<(int Pid, string Line)> WithVariable(string name, IReadOnlySet<string> lines) =>
         WithVariable(name, lines.Contains);
 
     /// <summary>
-    /// Returns all live processes whose initial environment has a matching entry for this variable, with the entry.
+    /// Returns all live processes whose initial environment has a matching entry for this variable. Each result includes the
+    /// matching entry.
     /// </summary>
     public static IEnumerable<(int Pid, string Line)> WithVariable(string name, Func<string, bool> isWanted)
     {

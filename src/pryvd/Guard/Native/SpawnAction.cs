@@ -7,8 +7,8 @@ internal sealed class SpawnAction : IDisposable
 {
     private const string Library = "libc";
 
-    // Buffer size for the posix_spawn structs, large enough for any C library. glibc needs 336 and 80 bytes, and 128 for a signal
-    // set.
+    // Buffer size for the posix_spawn structs, large enough for any C library. In glibc, the attributes take 336 bytes, the file
+    // actions 80 and a signal set 128.
     private const int RecordBytes = 512;
     private const short DefaultSignals = 0x04;
     private const short SignalMask = 0x08;
@@ -63,8 +63,8 @@ internal sealed class SpawnAction : IDisposable
         Require(SetFlags(_attributes, DefaultSignals | SignalMask | NewSession));
     }
 
-    // Closes all other descriptors in the child. This matters only for descriptors that the guard inherited, because its own are
-    // close-on-exec. The libc function requires glibc 2.34.
+    // Closes all descriptors except stdin, stdout and stderr in the child. This matters only for descriptors that the guard
+    // inherited, because the guard's own are close-on-exec. The libc function requires glibc 2.34.
     private void CloseOthers()
     {
         try

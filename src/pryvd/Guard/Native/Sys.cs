@@ -50,7 +50,7 @@ internal static class Sys
         public TimeSpec At;
     }
 
-    /// <summary>struct rlimit.</summary>
+    /// <summary>A soft and a hard resource limit, with the layout of the C struct rlimit.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public record struct Limits
     {
@@ -61,7 +61,7 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "getrlimit", SetLastError = true)]
     public static extern int GetLimits(int resource, out Limits limits);
 
-    /// <summary>Sets limits of another process.</summary>
+    /// <summary>Sets a resource limit of another process.</summary>
     [DllImport(Library, EntryPoint = "prlimit", SetLastError = true)]
     public static extern int SetLimitsOf(int process, int resource, in Limits limits, nint old);
 

@@ -9,7 +9,7 @@ internal sealed record SystemUser(string Name, uint Uid, uint Gid)
     private const int UidOffset = 16;
     private const int GidOffset = 20;
 
-    // The C library returns one static buffer for all threads.
+    // Serializes user lookups, because the C library returns its result in one static buffer that all threads share.
     private static readonly Lock LookupLock = new();
 
     /// <summary>Finds a user by name, or by number if no user has that name. Null when there is none.</summary>

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Pryvd.Guard.Native;
 
 /// <summary>
-/// Holds the main thread of a process with ptrace, and lets it advance one system call at a time. The kernel accepts requests
-/// only from the thread that attached, and releases the process when that thread exits.
+/// Stops the main thread of a process with ptrace, and lets it advance one system call at a time. The kernel accepts ptrace
+/// requests only from the thread that attached, and releases the process when that thread exits.
 /// </summary>
 internal sealed class TracedProcess : IDisposable
 {
@@ -26,7 +26,8 @@ internal sealed class TracedProcess : IDisposable
     private TracedProcess(int pid) => _pid = pid;
 
     /// <summary>
-    /// Attaches and asks the process to stop. Returns null if the machine forbids it or another tracer is attached.
+    /// Attaches to the process with ptrace and asks it to stop. Returns null if the system forbids ptrace or another tracer is
+    /// attached.
     /// </summary>
     public static TracedProcess? Attach(int pid)
     {

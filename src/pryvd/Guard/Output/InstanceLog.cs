@@ -16,7 +16,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
 {
     public const string OwnStream = "pryvd";
 
-    /// <summary>The log line that marks a restart of the instance.</summary>
+    /// <summary>The text of the log line that separates the output before and after a restart of the instance.</summary>
     public const string StartsAgain = "starts again";
 
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
@@ -165,14 +165,17 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
         return _file >= 0;
     }
 
-    /// <summary>Whether the file was deleted, for example to free space. Anything written to it would be lost.</summary>
+    /// <summary>
+    /// Whether the current log file was deleted, for example to free space. Anything written to it would be lost.
+    /// </summary>
     private bool IsDeleted()
     {
         using var file = new SafeFileHandle(_file, ownsHandle: false);
         return FileStat.FromHandle(file).Links == 0;
     }
 
-    // If renaming fails, the current file keeps growing. Nothing is lost, and the next write tries again.
+    // Renames the current log file so that a new one is started. If renaming fails, the current file keeps growing and the next
+    // write tries again.
     private void Rotate()
     {
         try

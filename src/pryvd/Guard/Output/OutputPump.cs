@@ -4,7 +4,7 @@ namespace Pryvd.Guard.Output;
 
 /// <summary>
 /// Copies the output of all supervised processes from their pipes to their logs on a dedicated thread. A slow disk therefore
-/// delays only output, not fencing or the daemon's requests. Each iteration reads at most one buffer per pipe.
+/// delays only the output, not lease enforcement or the daemon's requests. Each iteration reads at most one buffer per pipe.
 /// </summary>
 internal sealed class OutputPump : IDisposable
 {
@@ -70,8 +70,8 @@ internal sealed class OutputPump : IDisposable
     public void Open(LogDestination destination) => Post(() => LogOf(destination).Writers++);
 
     /// <summary>
-    /// Writes lines that do not come through pipes. Blocks until they are written, so that the reader goes no faster than the
-    /// disk.
+    /// Writes lines that do not come through pipes, such as container output. Blocks until the lines are written, so that the
+    /// caller cannot read output faster than the disk accepts it.
     /// </summary>
     /// <param name="onWritten">Called right after the write. If the guard is killed before that, the lines may be written
     /// twice.</param>

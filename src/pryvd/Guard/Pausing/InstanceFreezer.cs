@@ -5,7 +5,8 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Guard.Pausing;
 
 /// <summary>
-/// Freezes instances briefly while a caller copies their files (invariant 13). Used only by the guard's main thread.
+/// Pauses all processes of an instance briefly while a client copies the instance's files (invariant 13 in docs/promises.md).
+/// Used only by the guard's main thread.
 /// </summary>
 internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox, GuardLog log)
 {
@@ -13,7 +14,7 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
     private const int MaxTimeoutMs = 60_000;
     private const int StackBytes = 256 << 10;
 
-    /// <summary>Time allowed for finding the processes, before the first one is stopped.</summary>
+    /// <summary>Time allowed for finding an instance's processes, before the first one is paused.</summary>
     private const int SearchMs = 1_000;
 
     private readonly List<ActiveFreeze> _all = [];
@@ -71,13 +72,15 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         Finish(freeze);
     }
 
-    /// <summary>Thaws an instance early, because another operation needs it.</summary>
+    /// <summary>Resumes a paused instance early, because another operation needs the instance.</summary>
     public void Abort(string component, int ordinal, string reason) =>
         _all.Where(freeze => freeze.Instance.Component == component && freeze.Instance.Ordinal == ordinal)
             .ToList()
             .ForEach(freeze => freeze.Freezer.End(reason));
 
-    /// <summary>Thaws the instances that a disconnected caller froze, or all if the caller is null.</summary>
+    /// <summary>
+    /// Resumes the instances that were paused by a client that has disconnected. Resumes all instances if the caller is null.
+    /// </summary>
     public void EndAll(GuardCaller? caller = null)
     {
         foreach (var freeze in _all.Where(freeze => caller is null || freeze.Caller == caller).ToList())
@@ -112,7 +115,8 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         freeze.IsOver = true;
         if (!wasFrozen)
         {
-            // No thaw request will come, because the freeze failed.
+            // Pausing the instance failed, so the client will not send a request to resume it. The id 0 means that no such
+            // request needs a reply.
             freeze.ThawRequestId ??= 0;
             Answer(
                 freeze.Caller,
@@ -169,7 +173,9 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         /// <summary>Whether the processes have resumed.</summary>
         public bool IsOver { get; set; }
 
-        /// <summary>Id of the thaw request, or 0 if no caller waits for a reply.</summary>
+        /// <summary>
+        /// Id of the request to resume the instance. Null if no request has arrived yet, and 0 if no client waits for a reply.
+        /// </summary>
         public ulong? ThawRequestId { get; set; }
     }
 }

@@ -3,18 +3,21 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Pausing;
 
 /// <summary>
-/// Finds all processes of an instance by a marker environment variable, parent process, session and, for a systemd unit, control
-/// group. No single criterion is enough: PostgreSQL overwrites its environment and starts a session per process, and a daemonized
-/// program has a different parent.
+/// Finds all processes of an instance. A process is matched by an identifying environment variable, by its parent, by its Unix
+/// session or, for a systemd unit, by its control group. No single criterion is enough. PostgreSQL overwrites its environment and
+/// starts a session per process, and a daemonized program has a different parent.
 /// </summary>
-/// <param name="runs">The main pid and the marker of each program of the instance.</param>
+/// <param name="runs">
+/// For each program of the instance, its main pid and the environment variable that identifies its processes.
+/// </param>
 /// <param name="units">The main pids of the programs that run as systemd units.</param>
 internal sealed class InstanceProcesses(IReadOnlyDictionary<int, string> runs, IReadOnlyList<int> units)
 {
     private readonly HashSet<string> _groups = [.. units.Select(ProcessTable.ControlGroupsOf).Where(groups => groups.Length > 0)];
     private readonly HashSet<string> _markers = [.. runs.Values];
 
-    // Cached by pid and start time, because the check is slow when there are many processes.
+    // Whether each process belongs to the instance, cached by pid and start time. The check is slow when there are many
+    // processes.
     private readonly Dictionary<(int Pid, long StartTicks), bool> _membershipCache = [];
 
     /// <summary>Returns the instance's current processes.</summary>

@@ -8,7 +8,7 @@ namespace Pryvd.Guard.Pausing;
 /// that nothing delays the thaw. The pids are first written to a file, so that a helper shell or the next guard can thaw the
 /// processes if the guard dies.
 /// </summary>
-/// <param name="file">The file for the pids.</param>
+/// <param name="file">The file to which the pids of the paused processes are written.</param>
 /// <param name="timeoutMs">Timeout, measured from when the first process is stopped.</param>
 internal sealed class ProcessFreezer(InstanceProcesses processes, string file, int timeoutMs)
 {
@@ -17,7 +17,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
 
     /// <summary>
     /// If a process has not stopped after this many polls, its children are resumed. The process may be blocked in vfork, waiting
-    /// for a stopped child.
+    /// for a child that is already stopped.
     /// </summary>
     private const int PollsBeforeRelease = 20;
 
@@ -27,19 +27,22 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     private string? _abortReason;
 
     /// <summary>
-    /// Why the freeze ended early, or may have ended early. Empty if the processes stayed frozen until the caller thawed them.
+    /// Why the processes were, or may have been, resumed early. Empty if they stayed paused until the caller asked to resume
+    /// them.
     /// </summary>
     public string AbortReason => Volatile.Read(ref _abortReason) ?? "";
 
     public int Processes => _stopped.Count;
 
-    /// <summary>Time from stopping the first process to the thaw.</summary>
+    /// <summary>
+    /// How long the instance was paused, measured from when its first process was stopped until it was resumed.
+    /// </summary>
     public int FrozenMs { get; private set; }
 
     private int RemainingMs => _beganBootMs == 0 ? timeoutMs : (int)Math.Max(0, _beganBootMs + timeoutMs - BootClock.NowMs());
 
     /// <summary>Thaws the processes. Callable from any thread.</summary>
-    /// <param name="abortReason">The reason, if the caller did not request the thaw.</param>
+    /// <param name="abortReason">Why the processes are resumed early, or null if the caller asked to resume them.</param>
     public void End(string? abortReason = null)
     {
         Interlocked.CompareExchange(ref _abortReason, abortReason, null);
@@ -95,8 +98,8 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     /// <returns>Whether all processes of the instance are stopped.</returns>
     private bool StopAll()
     {
-        // A stopped process cannot fork. So the set is complete once all known processes are stopped and a new scan finds no
-        // others.
+        // A stopped process cannot fork. All processes have therefore been found once every known process is stopped and a new
+        // scan finds no others.
         for (var allStopped = true; !_end.IsSet && RemainingMs > 0; )
         {
             var found = processes.Find();

@@ -104,7 +104,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         }
     }
 
-    // One read per poll, so that no caller delays the others.
+    // Reads from the socket only once per poll, so that one busy client cannot delay the others.
     private void Fill()
     {
         if (_received == _in.Length)

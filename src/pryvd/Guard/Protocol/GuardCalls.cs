@@ -16,7 +16,10 @@ internal sealed class GuardCalls(
 {
     private const string AnotherStartReason = "another process of the instance was started";
 
-    /// <summary>Returns null for requests with a deferred reply: commands, freezes and unit starts.</summary>
+    /// <summary>
+    /// Executes a request and returns its reply. Returns null if the reply is sent later, as for running a command, pausing an
+    /// instance or starting a systemd unit.
+    /// </summary>
     public GuardReply? Answer(GuardRequest request, GuardCaller caller)
     {
         try

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>Messages on the guard's socket: four bytes of length, little endian, then the message.</summary>
+/// <summary>The framing of messages on the guard's socket: a four-byte little-endian length, followed by the message.</summary>
 internal static class GuardFrames
 {
     public const int HeaderBytes = 4;
@@ -11,7 +11,9 @@ internal static class GuardFrames
     /// <summary>Maximum size of a request or reply.</summary>
     public const int MaxMessageBytes = 2 << 20;
 
-    /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
+    /// <summary>
+    /// The version of the guard protocol that this program implements. Each version adds fields to the previous one.
+    /// </summary>
     public const int Version = 8;
 
     /// <summary>
@@ -30,7 +32,8 @@ internal static class GuardFrames
     public const int WithConfinement = 5;
 
     /// <summary>
-    /// The first protocol version that supports instances with several parts, and granting capabilities to programs.
+    /// The first protocol version that supports instances with several parts. It also supports granting Linux capabilities to
+    /// programs.
     /// </summary>
     public const int WithParts = 6;
 
@@ -38,18 +41,18 @@ internal static class GuardFrames
     public const int WithFreezing = 7;
 
     /// <summary>
-    /// The first protocol version that supports sending signals to commands, and setting a terminal and a user for commands in
-    /// containers.
+    /// The first protocol version that supports sending signals to commands. It also supports a terminal and a user for commands
+    /// in containers.
     /// </summary>
     public const int WithTerminals = 7;
 
     /// <summary>
-    /// The first protocol version that supports custom systemd unit settings, and terminals, fixed addresses and network shares
-    /// for containers.
+    /// The first protocol version that supports custom systemd unit settings. It also supports terminals, fixed addresses and
+    /// network shares for containers.
     /// </summary>
     public const int WithOwnSettings = 7;
 
-    /// <summary>The first protocol version that isolates clones.</summary>
+    /// <summary>The first protocol version that can run the clones of a component in isolation.</summary>
     public const int WithIsolation = 8;
 
     /// <summary>The first protocol version that supports standard input for commands.</summary>

@@ -12,7 +12,9 @@ internal static class Readiness
     private const int Datagram = 2;
     private const char AbstractPrefix = '@';
 
-    /// <summary>Reports that the guard is ready, so that a daemon that is ordered after it can connect.</summary>
+    /// <summary>
+    /// Tells systemd that the guard is ready, so that systemd starts the daemon only when it can connect to the guard.
+    /// </summary>
     public static void NotifyReady(GuardLog log) => Send(log, "READY=1");
 
     /// <summary>Asks systemd to extend the guard's stop timeout.</summary>

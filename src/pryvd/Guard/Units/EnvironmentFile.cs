@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// A temporary file with the environment of a unit that is starting. As a unit property, the environment and its secrets would be
-/// readable by every user (systemctl show). For the format, see EnvironmentFile in systemd.exec(5).
+/// A temporary file with the environment of a systemd unit that is starting. The environment is not passed as a unit property,
+/// because every user could then read its secrets with 'systemctl show'. For the format, see EnvironmentFile in systemd.exec(5).
 /// </summary>
 internal sealed class EnvironmentFile : IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class EnvironmentFile : IDisposable
     public string Path { get; }
 
     /// <param name="path">The file to create, readable only by its owner.</param>
-    /// <param name="variables">Each as NAME=VALUE.</param>
+    /// <param name="variables">The environment variables, each as NAME=VALUE.</param>
     /// <exception cref="GuardException">The file cannot be written.</exception>
     public static EnvironmentFile Write(string path, IEnumerable<string> variables)
     {

@@ -9,7 +9,7 @@ internal static class SdBus
 {
     private const string Library = "libsystemd.so.0";
 
-    /// <summary>sd_bus_error.</summary>
+    /// <summary>A D-Bus error, with the layout of the C struct sd_bus_error.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct BusError
     {

@@ -67,7 +67,7 @@ internal sealed class SystemBus : IDisposable
         }
     }
 
-    /// <summary>The bus path of a unit, loaded or not.</summary>
+    /// <summary>Returns the D-Bus object path of a systemd unit, whether or not the unit is loaded.</summary>
     public static string PathOf(string unit)
     {
         Require(SdBus.EncodePath(ManagerPath + "/unit", unit, out var path), unit);
@@ -109,7 +109,7 @@ internal sealed class SystemBus : IDisposable
 
     public void Dispose() => _ = SdBus.Close(_bus);
 
-    /// <exception cref="SystemdUnresponsiveException">The result is an error.</exception>
+    /// <exception cref="SystemdUnresponsiveException">The result code of the sd-bus call indicates an error.</exception>
     internal static void Require(int result, string what)
     {
         if (result < 0)
@@ -123,7 +123,8 @@ internal sealed class SystemBus : IDisposable
     private static string UnreachableMessage(string reason) =>
         $"systemd cannot be reached on this node: {reason}. Components with 'driver: systemd' need systemd as the machine's first process, and its bus (package dbus); or use 'driver: process'.";
 
-    // A missing systemd, a timeout and a rejection by systemd all arrive as errors of the same form, so tell them apart by name.
+    // Classifies a D-Bus error by its name. The name is the only difference between a missing systemd, a timeout and a request
+    // that systemd rejected.
     private static BusRejection? RejectionOf(SdBus.BusError fault)
     {
         var name = Marshal.PtrToStringUTF8(fault.Name) ?? "";

@@ -17,8 +17,8 @@ internal sealed class Systemd(GuardFolder folder)
     public string NameOf(RunKey key) => _names.Unit(key.Component, key.Ordinal);
 
     /// <summary>
-    /// Starts a unit and waits until its program runs or has exited. A unit with custom settings starts asynchronously, unless it
-    /// has a lease, because a lease must be enforced from the start.
+    /// Starts a unit and waits until its program runs or has exited. A unit with custom settings is started without waiting. The
+    /// exception is a unit with a lease, because the lease must be enforced from the start.
     /// </summary>
     /// <returns>The pid of the main process, or 0 if the unit starts asynchronously.</returns>
     /// <exception cref="GuardException">The unit could not be started and has been cleaned up.</exception>
@@ -46,7 +46,7 @@ internal sealed class Systemd(GuardFolder folder)
                     ? 0
                     : WaitForMainProcess(bus, unit, deadline, request.Order);
 
-            // Keep the file, because the unit's stop commands read it too.
+            // Keep the environment file of a unit with custom settings, because the unit's stop commands read it too.
             keepEnvironmentFile = request.Settings.Count > 0;
             return pid;
         }
@@ -102,7 +102,10 @@ internal sealed class Systemd(GuardFolder folder)
         return Read(bus, unit);
     }
 
-    /// <summary>Stops or resets an exited unit, so that systemd can unload it. Read the exit status first.</summary>
+    /// <summary>
+    /// Stops or resets an exited unit, so that systemd can unload it. The caller must read the exit status first, because
+    /// unloading discards it.
+    /// </summary>
     /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static void Release(string unit, UnitState state)
     {
@@ -127,7 +130,7 @@ internal sealed class Systemd(GuardFolder folder)
         return Read(bus, unit).IsInactive;
     }
 
-    // A request to stop cancels a start that is still queued.
+    // Terminates a unit. Asking systemd to stop the unit also cancels a start that is still queued.
     private static void Terminate(SystemBus bus, string unit)
     {
         _ = bus.Call("KillUnit", message => message.Text(unit).Text("all").Number('i', PosixSignals.Kill));
@@ -137,7 +140,8 @@ internal sealed class Systemd(GuardFolder folder)
 
     private static UnitState Read(SystemBus bus, string unit)
     {
-        // Read ActiveState first, because it changes last.
+        // Read ActiveState before the other properties. systemd changes ActiveState last, so the other values are then at least
+        // as recent.
         var path = SystemBus.PathOf(unit);
         var active = bus.Text(path, UnitType, "ActiveState");
         return new UnitState(
@@ -163,9 +167,9 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // Starts the unit, retrying while an old unit has the same name. If the old unit has exited, it is unloaded. If it is running
-    // in this guard's slice, it is a leftover of an unconfirmed start and is terminated. Otherwise it does not belong to the
-    // guard, and the start fails.
+    // Starts the unit, retrying while an old unit has the same name. An old unit that has exited is unloaded. An old unit that
+    // still runs in this guard's systemd slice is left over from an unconfirmed start, and is terminated. Any other old unit does
+    // not belong to this guard, and the start fails.
     private void StartReplacingLeftovers(SystemBus bus, string unit, long deadline, Func<BusRejection?> start)
     {
         while (start() is { } rejection)
@@ -203,8 +207,8 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>
-    /// With KillMode=process, child processes outlive the main process and keep the unit loaded. Moves them to a scope of their
-    /// own, which ends when they exit.
+    /// Moves a unit's leftover processes to a separate systemd scope, which ends when they exit. With KillMode=process, such
+    /// processes outlive the main process and would keep the unit loaded.
     /// </summary>
     private void MoveLeftoversToScope(SystemBus bus, string unit)
     {

@@ -29,8 +29,8 @@ internal static class UnitDropIn
         request.Settings.Any(line => line.StartsWith(SystemdSettings.Stop + "=", StringComparison.Ordinal));
 
     /// <summary>
-    /// Writes the drop-in file, which must exist before systemd loads the unit. If the request has no settings, any existing
-    /// drop-in of the guard is removed.
+    /// Writes the drop-in file, which must exist before systemd loads the unit. If the request has no custom settings, a drop-in
+    /// file that the guard wrote earlier is removed.
     /// </summary>
     /// <exception cref="GuardException">The file cannot be written.</exception>
     public static void Write(string unit, GuardUnitOrder request)

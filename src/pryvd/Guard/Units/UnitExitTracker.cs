@@ -5,7 +5,8 @@ namespace Pryvd.Guard.Units;
 
 /// <summary>
 /// Tracks systemd units whose main process has exited. systemd reports the exit status only after all processes of the unit have
-/// exited. Used only by <see cref="UnitWatch"/>. Other threads use that class to ask about units whose start was never confirmed.
+/// exited. Only <see cref="UnitWatch"/> uses this class directly, but it also passes on other threads' questions about units
+/// whose start was never confirmed.
 /// </summary>
 internal sealed class UnitExitTracker(GuardLog log)
 {
@@ -120,7 +121,7 @@ internal sealed class UnitExitTracker(GuardLog log)
         }
         catch (GuardException failure)
         {
-            // Back off, so that an unresponsive systemd costs one timeout per second, not one per unit.
+            // Pause polling, so that an unresponsive systemd causes one timeout per second instead of one timeout per unit.
             LogUnresponsive(failure);
             _backoffUntilBootMs = BootClock.NowMs() + MaxBackoffMs;
         }
@@ -130,7 +131,8 @@ internal sealed class UnitExitTracker(GuardLog log)
 
     private void TerminateInDoubt(long now)
     {
-        // Hold the lock so that no unit can be started meanwhile. A newly started unit would be terminated by mistake.
+        // Hold the lock so that no unit can be started while unconfirmed units are being terminated. A newly started unit with
+        // the same name would be terminated by mistake.
         lock (_inDoubtLock)
         {
             if (_inDoubt.Count > 0 && now >= _nextInDoubtCheckBootMs)
@@ -174,8 +176,8 @@ internal sealed class UnitExitTracker(GuardLog log)
 
         if (state.HasExited)
         {
-            // Save the exit status before releasing the unit, because systemd then discards the status and stops the leftover
-            // processes. If systemd has to kill those processes, the unit's state changes to failed.
+            // Save the exit status before the unit is stopped or reset, because systemd then discards the status and stops the
+            // leftover processes. If systemd has to kill those processes, the unit's state changes to failed.
             pending.Last ??= state;
             Systemd.Release(unit, state);
             state = Systemd.Read(unit);
@@ -186,7 +188,7 @@ internal sealed class UnitExitTracker(GuardLog log)
         if (!state.IsInactive && !(state.HasExited && (pending.Run.LeavesOthers || Systemd.ProcessesOf(unit).Count == 0)))
         {
             // Leftover processes are still running. Kill them if the lease or the grace period has expired, because systemd would
-            // wait for another grace period.
+            // give them a second grace period.
             var leaseEnd = pending.Run.IsLeased ? pending.Run.Record.Run.LeaseEndBootMs : long.MaxValue;
             if ((pending.Killed != FenceCause.None && !pending.Run.LeavesOthers) || leaseEnd <= now)
             {

@@ -4,8 +4,8 @@ namespace Pryvd.Guard.Units;
 
 /// <summary>
 /// Builds systemd unit names, such as pryvd-core-0.service in pryvd.slice. An instance always uses the same name, so systemd
-/// prevents it from running twice. A guard with a non-default data folder adds a unique marker to the names, so that two clusters
-/// on one machine do not collide.
+/// prevents it from running twice. A guard with a non-default data folder adds its own id to the names, so that two clusters on
+/// one machine do not collide.
 /// </summary>
 internal sealed class UnitNames
 {

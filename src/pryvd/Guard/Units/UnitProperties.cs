@@ -9,8 +9,9 @@ internal static class UnitProperties
 {
     private const long MicrosecondsPerMs = 1_000;
 
-    // Instance units are ordered before the guard, so that at shutdown the guard stops each instance as its component file
-    // specifies. systemd then stops what is left, while the network is still up.
+    // The name of the guard's systemd unit. Instance units are ordered before it, so at shutdown systemd stops the guard first.
+    // The guard then stops each instance as its component file specifies. systemd stops any remaining units afterwards, while the
+    // network is still up.
     private const string GuardUnit = "pryvd-guard.service";
 
     private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
@@ -19,7 +20,7 @@ internal static class UnitProperties
     // assigns to it.
     private static readonly string[] _programFolders = ["/usr/", "/bin/", "/sbin/"];
 
-    // Variables that systemd would add for a service with a user of its own.
+    // The environment variables that systemd sets automatically for a service that runs as a specific user.
     private static readonly string[] _implicitVariables = ["HOME", "USER", "LOGNAME", "SHELL", "LANG"];
 
     /// <param name="message">The message to which the property list is appended.</param>
@@ -69,8 +70,8 @@ internal static class UnitProperties
 
     /// <summary>
     /// Returns the command line, prefixed with 'nice' if SELinux would block the program. SELinux does not let systemd execute
-    /// files labelled as data, such as artifacts below /var/lib. systemd may execute 'nice', which runs the program as an
-    /// unconfined service and has no other effect.
+    /// files labelled as data, such as artifacts below /var/lib. However, systemd may execute 'nice', which then runs the program
+    /// as an unconfined service. The prefix has no other effect.
     /// </summary>
     internal static IReadOnlyList<string> CommandOf(IReadOnlyList<string> command, bool hasSeLinux) =>
         !hasSeLinux || _programFolders.Any(folder => command[0].StartsWith(folder, StringComparison.Ordinal))
@@ -111,7 +112,7 @@ internal static class UnitProperties
 
         if (unit.CpuMillis > 0)
         {
-            // Microseconds of processor time in each second.
+            // systemd expects the CPU quota in microseconds of processor time per second.
             list.Property("CPUQuotaPerSecUSec", "t", v => v.Long(unit.CpuMillis * MicrosecondsPerMs));
         }
 

@@ -1,9 +1,11 @@
 namespace Pryvd.Guard.Units;
 
 /// <summary>The state of a unit as systemd reports it.</summary>
-/// <param name="Active">active, activating, deactivating, failed or inactive.</param>
-/// <param name="Sub">running or exited, for example.</param>
-/// <param name="Result">success, exit-code, signal, core-dump, oom-kill, start-limit-hit, ...</param>
+/// <param name="Active">The unit's ActiveState: active, activating, deactivating, failed or inactive.</param>
+/// <param name="Sub">The unit's SubState, such as running or exited.</param>
+/// <param name="Result">
+/// The unit's Result property, such as success, exit-code, signal, core-dump, oom-kill or start-limit-hit.
+/// </param>
 /// <param name="WasActive">Whether the program was executed.</param>
 /// <param name="Pid">Pid of the main process, even after it has exited; 0 for none.</param>
 /// <param name="Code">How the process ended: 0 not yet, 1 exited, 2 killed by a signal, 3 dumped core.</param>
@@ -15,7 +17,8 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
 
     private const int CodeExited = 1;
 
-    // From systemd.exec(5), "process exit codes": steps that fail before the program starts.
+    // Maps each exit code that systemd uses for a failure before the program starts to the setup step that failed. See "process
+    // exit codes" in systemd.exec(5).
     private static readonly Dictionary<int, string> _steps = new()
     {
         [200] = "its working directory cannot be entered (200/CHDIR)",

@@ -42,7 +42,8 @@ internal sealed class UnitWatch
     /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
     public void MarkInDoubt(string unit)
     {
-        // Bypass the queue, because the next start request may arrive while the polling thread is waiting for systemd.
+        // Record the unit directly instead of queueing the work for the polling thread. The next start request may arrive while
+        // that thread is still waiting for systemd.
         _ended.MarkInDoubt(unit);
         Post(() => { });
     }

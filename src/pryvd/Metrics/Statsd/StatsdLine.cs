@@ -6,7 +6,7 @@ namespace Pryvd.Metrics.Statsd;
 /// <summary>How a StatsD line changes a series.</summary>
 internal enum StatsdChange
 {
-    /// <summary>Replaces the value.</summary>
+    /// <summary>Sets the metric to a new value.</summary>
     Set,
 
     /// <summary>Adds a signed delta to a gauge.</summary>
@@ -24,7 +24,9 @@ internal enum StatsdChange
 /// |#TAG:VALUE,...
 /// </summary>
 /// <param name="Name">A valid Prometheus name. Timers get a unit suffix.</param>
-/// <param name="Value">The sum of all events that the line represents. For a gauge, the result after its last value.</param>
+/// <param name="Value">
+/// The sum of the values of all events in the line. For a gauge, the result of applying the line's values in order.
+/// </param>
 /// <param name="Count">Number of events that the line represents: more than one if it has several values or a sample
 /// rate.</param>
 /// <param name="Tags">Sorted by name, without duplicates.</param>
@@ -89,7 +91,9 @@ internal readonly record struct StatsdLine(
             };
     }
 
-    /// <summary>Combines the last absolute value with the signed deltas that follow it.</summary>
+    /// <summary>
+    /// Merges the values of a gauge line: takes the last absolute value and adds the signed deltas that follow it.
+    /// </summary>
     private static StatsdLine Gauge(
         string name,
         string[] tokens,
@@ -152,7 +156,8 @@ internal readonly record struct StatsdLine(
     }
 
     /// <summary>
-    /// Replaces everything except letters and digits with an underscore, and prefixes one if the name starts with a digit.
+    /// Replaces every character except letters and digits with an underscore. A name that starts with a digit also gets a leading
+    /// underscore.
     /// </summary>
     private static string Sanitize(string name)
     {

@@ -43,7 +43,7 @@ internal sealed class StatsdListener : IAsyncDisposable
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
         {
-            // Binding to the loopback device accepts all of its addresses and nothing from other machines.
+            // Bind to the loopback device, so that the socket receives on all loopback addresses but not from other machines.
             const int solSocket = 1;
             const int bindToDevice = 25;
             socket.SetRawSocketOption(solSocket, bindToDevice, "lo\0"u8);

@@ -11,7 +11,10 @@ internal sealed class StatsdSeries
     private readonly Lock _gate = new();
     private readonly Dictionary<InstanceId, Dictionary<Key, double>> _instances = [];
 
-    /// <summary>Lines since the daemon started: accepted ones, and those rejected as invalid or over the limit.</summary>
+    /// <summary>
+    /// The number of StatsD lines accepted and rejected since the daemon started. A line is rejected if it is invalid or exceeds
+    /// a limit.
+    /// </summary>
     public (long Taken, long Refused) Lines { get; private set; }
 
     /// <summary>Applies a line to the series of an instance.</summary>

@@ -6,7 +6,7 @@ public enum AlertSeverity
     /// <summary>A service is down, data was lost, or a configured data protection is missing.</summary>
     Critical,
 
-    /// <summary>An operator should act, but not at night.</summary>
+    /// <summary>An operator should act, but the problem can wait until working hours.</summary>
     Warning,
 
     /// <summary>The alert is shown, but no notification is sent.</summary>

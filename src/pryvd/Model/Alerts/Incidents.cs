@@ -30,8 +30,8 @@ public static class Incidents
     }
 
     /// <summary>
-    /// Returns the incidents whose alerts are no longer active, the newest first. The leader records the end of an alert a minute
-    /// later, so the newest may have no end time yet.
+    /// Returns the incidents whose alerts are no longer active, newest first. The newest incidents may have no end time yet,
+    /// because the leader records it one minute after the alert ends.
     /// </summary>
     public static IEnumerable<Incident> Ended(ClusterState state, IEnumerable<Notice> active)
     {

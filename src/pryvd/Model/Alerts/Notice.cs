@@ -77,14 +77,17 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
             ? string.Create(CultureInfo.InvariantCulture, $"{Kind.Word()} {Subject}#{SinceMs}")
             : $"{Kind.Word()} {Subject}";
 
-    /// <summary>Sorts the worst alerts first. Alerts of the same rank keep their order.</summary>
+    /// <summary>Sorts alerts with the most severe first. Alerts that rank equally keep their order.</summary>
     public static IOrderedEnumerable<Notice> WorstFirst(IEnumerable<Notice> notices) =>
         notices.OrderBy(notice => notice.Severity).ThenByDescending(notice => notice.IsOutage);
 
-    /// <summary>Returns the subject that a key contains.</summary>
+    /// <summary>Extracts the affected object, such as <c>node/n1</c>, from an alert key.</summary>
     public static string SubjectOf(string key) => key[(key.IndexOf(' ', StringComparison.Ordinal) + 1)..].Split('#')[0];
 
-    /// <summary>The component name for an alert about an instance; otherwise the value of <see cref="Subject"/>.</summary>
+    /// <summary>
+    /// The topic under which the alert is grouped. For an alert about an instance, this is the component name. Otherwise it is
+    /// <see cref="Subject"/>.
+    /// </summary>
     public string Topic => TopicOf(Key);
 
     /// <summary>

@@ -3,13 +3,13 @@ namespace Pryvd.Model.Alerts;
 /// <summary>The category of an alert. Operators use these names to route notifications to receivers.</summary>
 public enum NoticeKind
 {
-    /// <summary>The cluster as a whole: its voters, its leader, its settings.</summary>
+    /// <summary>Alerts about the cluster as a whole, such as its voters, leader or settings.</summary>
     Cluster,
 
     /// <summary>Alerts about a dead node and about anything that waits for that node.</summary>
     Node,
 
-    /// <summary>An instance that is not running correctly.</summary>
+    /// <summary>Alerts about an instance that is not running correctly.</summary>
     Instance,
 
     Update,
@@ -29,10 +29,10 @@ public enum NoticeKind
 
     Reboot,
 
-    /// <summary>Alerts about unmanaged programs on a machine, or about a discovery source.</summary>
+    /// <summary>Alerts about programs on a machine that pryvd does not manage, or about a source for machine discovery.</summary>
     Machine,
 
-    /// <summary>Notifications that cannot be delivered.</summary>
+    /// <summary>Alerts about notifications that cannot be delivered.</summary>
     Message,
 }
 

@@ -7,7 +7,7 @@ namespace Pryvd.Model.Alerts;
 
 /// <summary>
 /// Temporarily suppresses notifications, for example during maintenance. The setting is a JSON object that maps each silenced
-/// name to an end time. A name is a component, a node or a kind of notice.
+/// name to an end time. A name is a component, a node or an alert category.
 /// </summary>
 public static class Silence
 {
@@ -67,7 +67,9 @@ public static class Silence
             || (Notice.SubjectOf(key).Split('/') is [_, var name, ..] && silences.ContainsKey(name))
         );
 
-    /// <summary>Returns true if the name is the wildcard, a kind of notice, or an existing component or node.</summary>
+    /// <summary>
+    /// Returns true if the name can be silenced: it is the wildcard, an alert category, or an existing component or node.
+    /// </summary>
     public static bool IsKnownName(ClusterState state, string name) =>
         name == Everything
         || NoticeKinds.AllNames.Contains(name)

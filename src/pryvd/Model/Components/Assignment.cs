@@ -17,7 +17,8 @@ public sealed record Assignment
 
     /// <summary>
     /// The instance whose folders and variables this assignment uses. Normally this is the assigned instance. For a temporary
-    /// helper process, it is the instance that the helper belongs to (<see cref="ReleaseAssignment"/>, <see cref="StandIns"/>).
+    /// helper process, it is the instance that the helper belongs to (see <see cref="ReleaseAssignment"/> and
+    /// <see cref="StandIns"/>).
     /// </summary>
     public InstanceId Owner
     {
@@ -35,13 +36,14 @@ public sealed record Assignment
     public required NodeId Node { get; init; }
 
     /// <summary>
-    /// Index of the command that assigned the instance to this node. It only ever increases, so together with the epoch it is the
-    /// fencing token (invariant 7).
+    /// Log index of the command that assigned the instance to this node. The value never decreases. Together with the cluster's
+    /// epoch, it forms the fencing token (invariant 7).
     /// </summary>
     public required long Generation { get; init; }
 
     /// <summary>
-    /// The generation at which the instance was assigned to this node, if its replica role has changed since then. Otherwise 0.
+    /// The original generation of this assignment on this node. Set only after the replica's role has changed, because a role
+    /// change creates a new generation. Otherwise 0.
     /// </summary>
     public long ArrivalGeneration { get; init; }
 
@@ -49,8 +51,8 @@ public sealed record Assignment
     public InstanceRole Role { get; init; }
 
     /// <summary>
-    /// True if this follower caught up with its primary and the primary has not continued without the follower since. Only an
-    /// in-sync follower may be promoted automatically. An unreachable in-sync follower may have newer data than all other
+    /// True if this follower has caught up with its primary, and the primary has not continued without it since then. Only an
+    /// in-sync follower may be promoted automatically. An in-sync follower that is unreachable may have newer data than all other
     /// replicas.
     /// </summary>
     public bool InSync { get; init; }
@@ -59,12 +61,12 @@ public sealed record Assignment
     public long SyncMs { get; init; }
 
     /// <summary>
-    /// The time at which failover of this lost primary began waiting for other replicas. Any newer information about the primary
-    /// invalidates the value.
+    /// For a primary that has failed: the cluster time at which its failover began to wait for other replicas. The value is
+    /// ignored if the primary's status changed after this time.
     /// </summary>
     public long AwaitingMs { get; init; }
 
-    /// <summary>The version of the spec to run, as most recently decided for this instance.</summary>
+    /// <summary>The spec version that this instance was most recently told to run.</summary>
     public required long SpecVersion { get; init; }
 
     /// <summary>
@@ -74,8 +76,8 @@ public sealed record Assignment
     public required long RunVersion { get; init; }
 
     /// <summary>
-    /// The parts that an update does not restart, because they last changed before <see cref="RunVersion"/>. Maps each part name
-    /// to the spec version of its last change.
+    /// The parts that keep running during an update, because their runtime settings last changed before <see cref="RunVersion"/>.
+    /// Maps each part name to the spec version of its last change.
     /// </summary>
     public IReadOnlyDictionary<string, long> Unchanged { get; init; } = NoParts;
 
@@ -110,12 +112,12 @@ public sealed record Assignment
         };
 
     /// <summary>
-    /// Whether the replica needs a lease to run (invariant 7). A follower needs no lease: followers accept no writes, so a
-    /// duplicate is harmless.
+    /// Whether this assignment needs a lease to run (invariant 7). A follower needs no lease: it accepts no writes, so running it
+    /// twice is harmless.
     /// </summary>
     public bool IsLeased => Spec.IsLeased && Role != InstanceRole.Follower;
 
-    /// <summary>Whether the instance should run. A stopped instance keeps its home.</summary>
+    /// <summary>Whether the instance should run. A stopped instance keeps its data folder.</summary>
     public required bool Wanted { get; init; }
 
     /// <summary>
@@ -131,17 +133,19 @@ public sealed record Assignment
     public long HomeJob { get; init; }
 
     /// <summary>
-    /// The oldest data generation with which the instance may start. Older data comes from a disk that was restored from an old
-    /// image. 0 if no such data exists or the instance has run since.
+    /// The instance may start only from a data folder of this generation or later. An older folder comes from a disk that was
+    /// restored from an old image. The value is 0 if no such folder exists, and is reset to 0 once the instance is healthy again.
     /// </summary>
     public long HomeFrom { get; init; }
 
-    /// <summary>The standby node, or null. It is never the home node.</summary>
+    /// <summary>The node that stores the instance's standby, or null. It is never the node on which the instance runs.</summary>
     public NodeId? Standby { get; init; }
 
     public RollbackData Rollback { get; init; } = RollbackData.None;
 
-    /// <summary>Whether this is an instance of a clone that must not start, because its data has not been copied yet.</summary>
+    /// <summary>
+    /// Whether this instance belongs to a cloned component and must not start until the original's data has been copied.
+    /// </summary>
     public bool AwaitsCloneData => Spec is { Cloned: not null, KeepsData: true } && History.Lineage == 0;
 
     public DataHistory History { get; init; } = DataHistory.None;
@@ -159,7 +163,7 @@ public sealed record Assignment
     public bool IsRestartPending(Component component) =>
         Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
 
-    /// <summary>Cluster time at which the current spec version was assigned, or 0 if no policy uses this time.</summary>
+    /// <summary>Cluster time at which the current spec version was assigned, or 0 if no update policy needs this time.</summary>
     public long VersionAssignedMs { get; init; }
 
     /// <summary>The spec version (see <see cref="RunVersion"/>) that must be verified on this instance, or 0.</summary>
@@ -169,8 +173,8 @@ public sealed record Assignment
     public long Release { get; init; }
 
     /// <summary>
-    /// Cluster time up to which the schedule has been processed, or 0 without a schedule. The next execution is the first
-    /// scheduled after this time. During an execution, the value is its start time.
+    /// Cluster time up to which the component's schedule has been processed, or 0 if there is no schedule. The next run happens
+    /// at the first scheduled time after this value. While a run is in progress, the value is its start time.
     /// </summary>
     public long ScheduleCheckedMs { get; init; }
 
@@ -196,6 +200,9 @@ public sealed record Assignment
     /// <summary>Why the instance was placed on this node.</summary>
     public required string Reason { get; init; }
 
-    /// <summary>Index of the command that last changed the assignment. A decision based on an older index is rejected.</summary>
+    /// <summary>
+    /// Log index of the command that last changed the assignment. A decision that was based on an older version of the assignment
+    /// is rejected.
+    /// </summary>
     public required LogIndex Changed { get; init; }
 }

@@ -1,9 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// A folder or file that is stored next to the component file and distributed to the nodes like an artifact. It is mounted
-/// read-only in the container. If <paramref name="Mount"/> is one of the container's data folders, the files are copied there
-/// instead.
+/// A folder or file next to the component file, which is distributed to the nodes like an artifact. It is mounted read-only in
+/// the container. If <paramref name="Mount"/> is one of the container's data folders, the files are copied there instead.
 /// </summary>
 /// <param name="Source">The name of the folder or file, for display.</param>
 /// <param name="Mount">The path in the container.</param>

@@ -12,8 +12,8 @@ public static class CleanShutdown
     /// </summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment)
     {
-        // If an instance should be running but is reported as stopped, its machine was shut down. Ignore a status that is older
-        // than the assignment, because it belongs to an earlier assignment.
+        // An instance that should be running but is reported as stopped was stopped by a machine shutdown. A status that is older
+        // than the assignment is ignored, because it belongs to an earlier assignment.
         var status = state.Running.StatusOf(assignment);
         var isShutDown = assignment.Wanted && status is { State: InstanceState.Stopped } && status.Changed > assignment.Changed;
         return isShutDown ? state.PastMs(status!.SinceMs) : null;

@@ -1,12 +1,17 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Derives the spec of a clone from its original, and relates the instances of the two.</summary>
+/// <summary>
+/// Derives the spec of a clone from the original component, and maps the clone's instances to the original's instances.
+/// </summary>
 public static class Clones
 {
     private const string ReadOnly = "ro";
     private const string HostNamespace = "host";
 
-    /// <summary>Container settings that need a network, or that would mount the original's files from a server.</summary>
+    /// <summary>
+    /// Container settings that an isolated clone cannot use, because they need a network or would mount the original's files from
+    /// a server.
+    /// </summary>
     private static readonly string[] NetworkSettings = ["dns", "dns_search", "dns_opt", ContainerSettings.Shares];
 
     /// <summary>
@@ -99,7 +104,10 @@ public static class Clones
             : null;
     }
 
-    /// <summary>Returns why an operator may not replace a spec with another one, as far as clones are concerned.</summary>
+    /// <summary>
+    /// Checks a spec change against the rules for clones. Returns the reason why the change is forbidden, or null if it is
+    /// allowed.
+    /// </summary>
     /// <param name="current">Null for a new component.</param>
     public static string? FindForbiddenChange(ComponentSpec? current, ComponentSpec next)
     {
@@ -133,7 +141,8 @@ public static class Clones
         };
 
     /// <summary>
-    /// Returns the instances that were cloned from an instance, including those of deleted clones that keep data.
+    /// Returns the instances that were cloned from the given instance. This includes instances of deleted clones whose data is
+    /// still retained.
     /// </summary>
     public static IEnumerable<InstanceId> InstancesFrom(ClusterState state, InstanceId origin) =>
         state
@@ -146,7 +155,10 @@ public static class Clones
         || program.Container.ContainsKey("pid")
         || program.Container.GetValueOrDefault("ipc") is [HostNamespace];
 
-    /// <summary>Without isolation a program that listens on the node needs its fixed port, and therefore another node.</summary>
+    /// <summary>
+    /// Adapts a port of the original component for its clone. A clone that is not isolated keeps a fixed port that its program
+    /// opens directly on the node. That clone must therefore run on a different node than the original.
+    /// </summary>
     private static PortSpec PortOf(PortSpec port, bool isIsolated)
     {
         var closed = port with { Exposure = PortExposure.Default, Address = "" };
@@ -158,7 +170,10 @@ public static class Clones
         return port.Inside is null ? closed : closed with { Fixed = null, IsLocal = true };
     }
 
-    /// <summary>Removes labels, from which proxies derive routes, and fixed addresses, which the original occupies.</summary>
+    /// <summary>
+    /// Adapts a program's spec for a clone. Removes the labels, because proxies derive routes from them. Also removes fixed
+    /// addresses, because the original component uses them.
+    /// </summary>
     private static ComponentSpec ProgramOf(ComponentSpec program, bool isIsolated)
     {
         var settings = new SortedDictionary<string, IReadOnlyList<string>>(
@@ -185,7 +200,10 @@ public static class Clones
         };
     }
 
-    /// <summary>A read-only mount does not prevent connections to a socket.</summary>
+    /// <summary>
+    /// Returns true if the path may be a Unix socket or contain one. An isolated clone must not mount these paths, because a
+    /// program can connect to a socket even on a read-only mount.
+    /// </summary>
     private static bool MayBeSocket(string path) =>
         path.EndsWith(".sock", StringComparison.Ordinal)
         || $"{path}/".StartsWith("/run/", StringComparison.Ordinal)

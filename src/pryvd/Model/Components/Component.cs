@@ -16,12 +16,12 @@ public sealed record Component
     public required long Version { get; init; }
 
     /// <summary>
-    /// The version since which the runtime settings are unchanged (<see cref="RuntimeSpec"/>). Never greater than
+    /// The spec version in which the runtime settings last changed (<see cref="RuntimeSpec"/>). Never greater than
     /// <see cref="Version"/>.
     /// </summary>
     public required long RunVersion { get; init; }
 
-    /// <summary>If true, no instance runs, but the homes are kept.</summary>
+    /// <summary>If true, the component's instances are stopped, but their data folders are kept.</summary>
     public required bool Stopped { get; init; }
 
     /// <summary>The component is being deleted: its instances are stopped and removed, and then this record is removed.</summary>
@@ -42,8 +42,8 @@ public sealed record Component
     public long Released { get; init; }
 
     /// <summary>
-    /// Index of the command that changed this component together with others, or 0. The components of a batch wait for each
-    /// other's release steps and are rolled back together.
+    /// Log index of the command that changed this component together with other components, or 0. Components changed by the same
+    /// command wait for each other's release steps (such as migrations) and are rolled back together.
     /// </summary>
     public long Batch { get; init; }
 

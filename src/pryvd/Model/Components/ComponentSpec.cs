@@ -30,7 +30,8 @@ public sealed record ComponentSpec
     public Driver Driver { get; init; } = Driver.Process;
 
     /// <summary>
-    /// The artifact to download and unpack before the first step, or null for a command installed on the machine.
+    /// The artifact to download and unpack before any of the component's commands run, or null if the program is installed on the
+    /// machine.
     /// </summary>
     public ArtifactRef? Artifact { get; init; }
 
@@ -70,8 +71,8 @@ public sealed record ComponentSpec
     public IReadOnlyList<TagConstraint> Constraints { get; init; } = [];
 
     /// <summary>
-    /// Failure domains to spread over, widest first: <c>datacenter</c>, <c>group</c> or a tag key. The node is always the last
-    /// domain.
+    /// The failure domains across which instances are spread, widest first: <c>datacenter</c>, <c>group</c> or a tag key. Within
+    /// the narrowest domain, instances are spread across nodes.
     /// </summary>
     public IReadOnlyList<string> Spread { get; init; } = ["datacenter"];
 
@@ -131,8 +132,8 @@ public sealed record ComponentSpec
         new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The programs that make up an instance, if there are several. Each part is a spec of its own, and the other parts reach it
-    /// by its name. All parts share one node and one home, and are moved, backed up and updated together.
+    /// The programs that make up an instance, if there are several. Each part has its own spec, and the other parts reach it by
+    /// its name. All parts share one node and one data folder, and are moved, backed up and updated together.
     /// </summary>
     public IReadOnlyList<ComponentSpec> Parts { get; init; } = [];
 
@@ -143,8 +144,8 @@ public sealed record ComponentSpec
         new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
 
     /// <summary>
-    /// For a container part: empty to use the instance's network, otherwise a <see cref="PartNetwork"/> value or the name of the
-    /// part whose network it shares.
+    /// For a container part: the network to use. This is a <see cref="PartNetwork"/> value, or the name of another part whose
+    /// network is shared. If empty, the part uses the instance's network.
     /// </summary>
     public string Network { get; init; } = "";
 
@@ -165,7 +166,10 @@ public sealed record ComponentSpec
     /// <summary>For a part: the number of nodes that run it, including the node of its instance.</summary>
     public int Nodes { get; init; } = 1;
 
-    /// <summary>For a derived component (<see cref="SpreadParts"/>): the component whose part it runs. Otherwise empty.</summary>
+    /// <summary>
+    /// For a component that was generated to run a part on additional nodes (<see cref="SpreadParts"/>): the name of the
+    /// component that defines the part. Otherwise empty.
+    /// </summary>
     public string Owner { get; init; } = "";
 
     /// <summary>Additional container engine options, named as in <see cref="ContainerSettings"/>.</summary>
@@ -213,7 +217,10 @@ public sealed record ComponentSpec
             .SelectMany(process => process.Bundles.Select(bundle => bundle.Artifact).Prepend(process.Artifact))
             .OfType<ArtifactRef>();
 
-    /// <summary>Maximum duration of a stop. Grace periods add up, because a part waits for the parts that depend on it.</summary>
+    /// <summary>
+    /// Maximum time needed to stop an instance. The grace periods of its parts add up, because each part stops only after the
+    /// parts that depend on it.
+    /// </summary>
     public int MaxStopMs => (int)Math.Min(int.MaxValue, ProcessSpecs.Sum(process => (long)process.Stop.GraceMs));
 
     /// <summary>
@@ -233,8 +240,8 @@ public sealed record ComponentSpec
     public int Copies => Count * Replicas;
 
     /// <summary>
-    /// Whether instances need a lease (invariant 7): they are exclusive, and another node may take over. Among replicas, only the
-    /// primary needs one (<see cref="Assignment.IsLeased"/>).
+    /// Whether instances need a lease (invariant 7). They do if they must never run twice and another node may take them over.
+    /// Among replicas, only the primary needs a lease (<see cref="Assignment.IsLeased"/>).
     /// </summary>
     public bool IsLeased => Exclusive && (MayRunElsewhere || IsReplicated || Home == HomePolicy.Standby);
 

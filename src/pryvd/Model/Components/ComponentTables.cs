@@ -34,10 +34,15 @@ public sealed record ComponentTables
     public ImmutableSortedDictionary<InstanceId, OrphanedHome> OrphanedHomes { get; init; } =
         ImmutableSortedDictionary<InstanceId, OrphanedHome>.Empty;
 
-    /// <summary>For each node in a planned stop, the extra milliseconds before its instances fail over.</summary>
+    /// <summary>
+    /// For each node that is being stopped on purpose, the extra time in milliseconds before its instances fail over.
+    /// </summary>
     public ImmutableDictionary<NodeId, long> Graces { get; init; } = ImmutableDictionary<NodeId, long>.Empty;
 
-    /// <summary>Returns true if components, assignments and grace periods are unchanged. Statuses may differ.</summary>
+    /// <summary>
+    /// Returns true if both tables have the same components, assignments and failover grace periods. Instance statuses are not
+    /// compared.
+    /// </summary>
     public bool HasSameDesiredState(ComponentTables other) =>
         ReferenceEquals(Components, other.Components)
         && ReferenceEquals(Assignments, other.Assignments)
@@ -48,8 +53,8 @@ public sealed record ComponentTables
         Statuses.TryGetValue(assignment.Instance, out var status) && status.Generation == assignment.Generation ? status : null;
 
     /// <summary>
-    /// Returns true if the instance is healthy and has applied the latest assigned version and restart request, or is a run-once
-    /// instance that has completed.
+    /// Returns true if the instance is healthy and has applied its latest assigned version and restart request. Also returns true
+    /// for a run-once instance that has completed.
     /// </summary>
     public bool IsHealthyAndCurrent(Assignment assignment) =>
         StatusOf(assignment) is { } status
@@ -66,8 +71,9 @@ public sealed record ComponentTables
     public bool IsServing(Assignment assignment) => assignment.Wanted && StatusOf(assignment)?.State == InstanceState.Healthy;
 
     /// <summary>
-    /// Returns the port number on which the named port currently serves requests, or null if it is not serving. Only the part
-    /// that owns the port is considered. During a start-first update, this may be the spare port of the temporary process.
+    /// Returns the port number on which the named port currently serves requests, or null if it is not serving. For an instance
+    /// with parts, only the health of the part that owns the port matters. During a start-first update, the result may be a port
+    /// of the temporary process that runs the new version.
     /// </summary>
     public int? ServedPort(Assignment assignment, string port) => StatusOf(assignment)?.ServedPort(assignment, port);
 }

@@ -29,8 +29,8 @@ public static class ContainerSettings
     public const string Terminal = "tty";
 
     /// <summary>
-    /// Returns true if variables are expanded in the value. A label may contain <c>${1}</c> for a proxy, so labels are expanded
-    /// only if they reference a cluster variable.
+    /// Returns true if variables are expanded in the setting's value. Labels are expanded only if they reference a cluster
+    /// variable, because a label may contain text such as <c>${1}</c> that is meant for a proxy.
     /// </summary>
     public static bool ExpandsVariables(string setting, string text) =>
         setting is Entrypoint or Shares

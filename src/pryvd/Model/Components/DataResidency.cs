@@ -56,7 +56,9 @@ public static class DataResidency
             && (TagOf(source, key) ?? "") == (TagOf(target, key) ?? "")
         );
 
-    /// <summary>Returns true if a node is outside the place in which the data of the instance must stay.</summary>
+    /// <summary>
+    /// Returns true if the node is outside the datacenter, group or tag value in which the instance's data must stay.
+    /// </summary>
     public static bool Excludes(ClusterState state, InstanceId instance, NodeId node) =>
         KeyOf(state, instance.Component) is { Length: > 0 } key
         && NodeOf(state, instance) is { } home
@@ -68,8 +70,8 @@ public static class DataResidency
         state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
 
     /// <summary>
-    /// Returns the instance's node, even if that node was removed from the cluster. This keeps restored data within the original
-    /// datacenter, group or tag value.
+    /// Returns the instance's node, even if that node was removed from the cluster. The removed node still determines the
+    /// datacenter, group or tag value in which restored data must stay.
     /// </summary>
     private static Node? NodeOf(ClusterState state, InstanceId instance) =>
         (state.Running.Assignments.ServingOf(instance) ?? state.Running.Assignments.CopiesOf(instance).FirstOrDefault())
@@ -77,7 +79,10 @@ public static class DataResidency
             ? state.Nodes.Find(assignment.Node)
             : null;
 
-    /// <summary>An instance of a clone that has no node yet belongs where the original instance is.</summary>
+    /// <summary>
+    /// Returns the node that determines where the instance's data must stay. If an instance of a clone has no node yet, the
+    /// original instance's node is used.
+    /// </summary>
     private static Node? LocationOf(ClusterState state, InstanceId instance) =>
         NodeOf(state, instance) ?? NodeOf(state, Clones.OriginOf(state, instance));
 }

@@ -11,7 +11,7 @@ public enum FileChange
 }
 
 /// <summary>A file that is rendered from a template into each instance's files folder.</summary>
-/// <param name="Path">Path within that folder, separated by /.</param>
+/// <param name="Path">The path relative to the instance's files folder, with / as the separator.</param>
 /// <param name="Template">A Liquid template.</param>
 /// <param name="Mode">File permissions, such as octal 0600.</param>
 /// <param name="Owner">Null for the user that the instance runs as.</param>
@@ -36,8 +36,8 @@ public sealed record FileSpec(
     public string Mount { get; init; } = "";
 
     /// <summary>
-    /// Whether the container writes to the file. A writable file is created once in the instance's data, named after its path,
-    /// and is never overwritten by pryvd.
+    /// Whether the container writes to the file. pryvd creates a writable file once in the instance's data folder and never
+    /// overwrites it. The file's name there is derived from its path.
     /// </summary>
     public bool IsWritten { get; init; }
 

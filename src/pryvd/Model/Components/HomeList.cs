@@ -1,11 +1,11 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The instances that have data on a node, whether or not they are still assigned to it. A node sends the full list to each
-/// leader once, and afterwards only its hash.
+/// The list of instances that have data on a node, whether or not they are still assigned to that node. A node sends the full
+/// list to each leader once, and afterwards sends only the list's hash.
 /// </summary>
-/// <param name="Hash">Distinguishes this list from any other. 0 for an empty list.</param>
-/// <param name="Instances">Also empty if only the hash was sent.</param>
+/// <param name="Hash">A hash of the instance list, or 0 for an empty list.</param>
+/// <param name="Instances">The instances. Empty if there are none, or if the node sent only the hash.</param>
 public sealed record HomeList(long Hash, IReadOnlyList<InstanceId> Instances)
 {
     public static readonly HomeList Empty = new(0, []);

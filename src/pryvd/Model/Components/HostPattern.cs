@@ -15,10 +15,13 @@ public static class HostPattern
     public static bool IsPattern(string host) =>
         host.Contains(Ordinal, StringComparison.Ordinal) || IsPerUser(host) || host.StartsWith(Any, StringComparison.Ordinal);
 
-    /// <summary>Returns true if each name that the pattern matches leads to one particular instance.</summary>
+    /// <summary>Returns true if the host pattern gives each instance its own host name.</summary>
     public static bool IsForOneInstance(string host) => host.Contains(Ordinal, StringComparison.Ordinal) || IsPerUser(host);
 
-    /// <summary>Returns true if the pattern gives each user a name, which routes to that user's instance.</summary>
+    /// <summary>
+    /// Returns true if the host pattern gives each user a separate host name, which routes to the instance that stores the user's
+    /// data.
+    /// </summary>
     public static bool IsPerUser(string host) => host.StartsWith(User, StringComparison.Ordinal);
 
     /// <summary>Returns the host name of one instance.</summary>

@@ -13,8 +13,8 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     private readonly string? _part;
 
     /// <summary>
-    /// The name of one part of the instance, written <c>core/0/db</c>, or empty for the whole instance. Only the instance's own
-    /// node handles parts individually.
+    /// The name of a part of the instance, such as <c>db</c> in <c>core/0/db</c>, or empty for the whole instance. Only the
+    /// instance's own node handles parts individually.
     /// </summary>
     public string Part
     {

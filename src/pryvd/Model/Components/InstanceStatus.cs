@@ -18,10 +18,10 @@ public enum InstanceState
     /// <summary>The instance exited and will be restarted after a delay.</summary>
     Backoff,
 
-    /// <summary>Like backoff, but after so many crashes that an operator should investigate.</summary>
+    /// <summary>The instance is waiting for a restart, and has crashed so often that an operator should investigate.</summary>
     CrashLoop,
 
-    /// <summary>The node cannot carry out the assignment. A limited number of retries follows.</summary>
+    /// <summary>The node could not carry out the assignment. It retries a limited number of times.</summary>
     Failed,
     Stopped,
 
@@ -54,7 +54,7 @@ public sealed record InstanceStatus(
 )
 {
     /// <summary>
-    /// The reason code that the node reported with the status text. Nodes report no code before command set version 5.
+    /// The reason code that the node reported with the status text. Nodes report a code only from command set version 5 on.
     /// </summary>
     public StatusReason ReportedNote { get; init; }
 

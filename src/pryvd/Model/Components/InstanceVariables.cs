@@ -24,21 +24,23 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// The node's IP address on which the instance should listen. This variable is only set in the environment. Component files
-    /// cannot reference it, because all nodes must recognize every referenced variable. Until 0.6: nodes of version 0.1 do not
-    /// know this variable.
+    /// The variable with the node's IP address on which the instance should listen. It is only set in the environment and cannot
+    /// be referenced in component files. A file may reference only variables that all nodes know. Until 0.6: nodes of version 0.1
+    /// do not know this variable.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 
     /// <summary>
-    /// The host to which the instance sends StatsD lines, on nodes with StatsD enabled. Like <see cref="Bind"/>, it is only set
-    /// in the environment.
+    /// The variable with the host to which the instance sends StatsD metrics, on nodes with StatsD enabled. Like
+    /// <see cref="Bind"/>, it is set in the environment but cannot be referenced in component files.
     /// </summary>
     public const string StatsdHost = Prefix + "STATSD_HOST";
 
     public const string StatsdPort = Prefix + "STATSD_PORT";
 
-    /// <summary>Absolute path of the instance's data folder: its home, or a scratch folder if it keeps no data.</summary>
+    /// <summary>
+    /// The variable with the absolute path of the instance's data folder. An instance that keeps no data gets a scratch folder.
+    /// </summary>
     public const string Data = Prefix + "DATA";
 
     /// <summary>Absolute path of the folder with the instance's rendered files. Only set if the component has files.</summary>
@@ -48,7 +50,8 @@ public static class InstanceVariables
     public const string Artifact = Prefix + "ARTIFACT";
 
     /// <summary>
-    /// The fencing token. If two nodes run the same instance, only the process with the higher (epoch, generation) is valid.
+    /// The variable with the instance's generation, which serves as a fencing token. If two nodes run the same instance, only the
+    /// process with the higher (epoch, generation) pair is valid.
     /// </summary>
     public const string Generation = Prefix + "GENERATION";
 
@@ -77,7 +80,9 @@ public static class InstanceVariables
     /// <summary>Absolute path of the daemon's socket.</summary>
     public const string Socket = Prefix + "SOCKET";
 
-    /// <summary>The name of the running hook. This and the following variables are only set for hooks.</summary>
+    /// <summary>
+    /// The variable with the name of the running hook. This variable and those declared below it are set only for hooks.
+    /// </summary>
     public const string Hook = Prefix + "HOOK";
 
     /// <summary>The user whose data the hook operates on.</summary>
@@ -89,14 +94,18 @@ public static class InstanceVariables
     /// </summary>
     public const string Since = Prefix + "SINCE";
 
-    /// <summary>The requested subset of the user's data, in the component's own terms, or empty for all of it.</summary>
+    /// <summary>
+    /// The variable that names the requested subset of the user's data, or is empty for all data. Each component defines its own
+    /// subset names.
+    /// </summary>
     public const string Part = Prefix + "PART";
 
     /// <summary>Absolute path of the folder to which the backup hook writes.</summary>
     public const string Backup = Prefix + "BACKUP";
 
     /// <summary>
-    /// For a clone: the name of the original component. Like <see cref="Bind"/>, it is only set in the environment.
+    /// For a clone: the variable with the name of the original component. Like <see cref="Bind"/>, it is set in the environment
+    /// but cannot be referenced in component files.
     /// </summary>
     public const string CloneOf = Prefix + "CLONE_OF";
 

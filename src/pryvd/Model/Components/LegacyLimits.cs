@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The limits of version 0.4, where they are lower than <see cref="SpecLimits"/>. Nodes of that version reject a spec that
-/// exceeds them, so such a spec requires command set 5.
+/// The spec limits of version 0.4 that are lower than the current <see cref="SpecLimits"/>. Nodes of version 0.4 reject a spec
+/// that exceeds these limits, so that spec requires command set version 5.
 /// </summary>
 internal static class LegacyLimits
 {

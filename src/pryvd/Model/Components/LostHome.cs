@@ -18,8 +18,8 @@ public static class LostHome
     private const string StandbyPhrase = "lets it go on with its standby on node";
 
     /// <summary>
-    /// Returns true if the instance's data was on a node that was removed from the cluster. Followers do not count, because they
-    /// resync from their primary.
+    /// Returns true if the instance's data was on a node that was removed from the cluster. Returns false for a follower, because
+    /// it can copy the data from its primary again.
     /// </summary>
     public static bool IsHomeNodeRemoved(ClusterState state, Assignment assignment) =>
         assignment is { Spec.KeepsData: true, HomeMade: true, Role: not InstanceRole.Follower }
@@ -62,7 +62,7 @@ public static class LostHome
 
     /// <summary>
     /// Returns advice on recovering a moved instance from the data left on its previous node. The text ends with a space. Returns
-    /// an empty string if that data no longer exists or is not newer than the backups.
+    /// an empty string if the old data no longer exists or is not newer than the backups.
     /// </summary>
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
         state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job
@@ -75,8 +75,8 @@ public static class LostHome
             : "";
 
     /// <summary>
-    /// Returns true if the previous node reports that it still stores the old data folder. A node retains that folder for longer
-    /// when the instance's current data is lost.
+    /// Returns true if the instance's previous node reports that it still stores the old data folder. A node keeps an old folder
+    /// longer than usual if the instance's current data is lost.
     /// </summary>
     private static bool IsStillRetained(ClusterState state, Assignment assignment, Job job, Node node) =>
         state.Backups.GetValueOrDefault($"{assignment.Instance.First}") < job.ChangedMs

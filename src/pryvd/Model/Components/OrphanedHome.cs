@@ -4,8 +4,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Data that a removed instance left on a node. If the instance is recreated, it is placed on the same node, even if the node is
-/// unresponsive at first (invariant 11).
+/// Data that a removed instance left on a node. If the instance is recreated, it is placed on that node again, even if the node
+/// is currently unresponsive (invariant 11).
 /// </summary>
 /// <param name="Since">Index of the command that removed the instance.</param>
 /// <param name="Job">See <see cref="Assignment.HomeJob"/>.</param>

@@ -1,14 +1,16 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The version that an instance ran before the current update. The old processes keep running until the release steps (such as
-/// migrations) have succeeded and the temporary processes of the new version are healthy. A rollback reuses these version
-/// numbers, so it does not restart the old processes.
+/// The version that an instance ran before the current update. The old processes keep running until two conditions hold: the
+/// release steps (such as migrations) have succeeded, and the temporary processes of the new version are healthy. A rollback
+/// reuses the version numbers stored here, so it does not restart the old processes.
 /// </summary>
 /// <param name="RunVersion">The former <see cref="Assignment.RunVersion"/>.</param>
 /// <param name="Unchanged">The former <see cref="Assignment.Unchanged"/>.</param>
-/// <param name="HasOtherParts">Whether the update adds, removes or renames parts. The addresses of the parts then differ, so the
-/// two versions cannot run side by side.</param>
+/// <param name="HasOtherParts">
+/// Whether the update adds, removes or renames parts. Such a change alters the parts' network addresses, so the old and new
+/// versions cannot run side by side.
+/// </param>
 public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, long> Unchanged, bool HasOtherParts)
 {
     /// <summary>

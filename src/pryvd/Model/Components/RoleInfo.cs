@@ -3,13 +3,13 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>The information that a replica needs about its role, taken from one version of the state.</summary>
+/// <summary>A replica's role and its current primary, both read from the same version of the cluster state.</summary>
 /// <param name="Primary">Null if there is currently no primary.</param>
 public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 {
     /// <summary>
-    /// A string that changes exactly when the running process must be notified of a new role or primary. Empty if the process
-    /// should continue unchanged.
+    /// A string that describes the replica's role and primary. When the string changes, the running process must be notified. It
+    /// is empty for a follower without a primary, whose process continues unchanged.
     /// </summary>
     public string Fingerprint
     {
@@ -38,8 +38,8 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 
         assignment = assignment.Parent ?? assignment;
 
-        // The cluster state may be newer than the assignment and may already list this replica as the primary. In that case a new
-        // assignment will follow.
+        // The cluster state may be newer than this assignment and may already list this replica as the primary. In that case the
+        // replica will soon get a new assignment.
         var primary =
             assignment.Role == InstanceRole.Primary ? assignment : state.Running.Assignments.PrimaryOf(assignment.Instance);
         var node =

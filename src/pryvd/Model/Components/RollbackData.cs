@@ -1,8 +1,10 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>Replicated state used to roll back an instance's data with <c>update: { rollback: data }</c>.</summary>
-/// <param name="DataVersion">The version that last used the data. Nonzero only while the assigned version must wait before
-/// starting on that data.</param>
+/// <param name="DataVersion">
+/// The component version that last used the data. Nonzero only while the newly assigned version must wait before it starts on
+/// this data.
+/// </param>
 /// <param name="Copy">The data snapshot from before the last update, or null.</param>
 /// <param name="ReturnTo">The version to roll back to. Nonzero only while the data still has to be rolled back.</param>
 public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long ReturnTo)
@@ -17,7 +19,9 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 /// <param name="Node">The node that stores the snapshot, which may differ from the current standby node.</param>
 /// <param name="DataVersion">The version that wrote the data.</param>
 /// <param name="FirstVersion">The first version of the component that started after the snapshot.</param>
-/// <param name="LastRunVersion">The last version that relied on this snapshot. The value changes with a second update.</param>
+/// <param name="LastRunVersion">
+/// The latest component version that relies on this snapshot for a rollback. The value changes if the component is updated again.
+/// </param>
 public sealed record PreUpdateCopy(NodeId Node, long SnapshotTimeMs, long DataVersion, long FirstVersion, long LastRunVersion)
 {
     /// <summary>

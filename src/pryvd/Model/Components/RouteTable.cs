@@ -56,7 +56,7 @@ public static class RouteTable
             return;
         }
 
-        // An instance has the routes of its assigned spec, which may be older than the component's.
+        // Use the routes of the instance's assigned spec, which may be older than the component's current spec.
         var isFollower = assignment.Role == InstanceRole.Follower;
         foreach (var route in assignment.Spec.Routes.Where(route => route.ToFollowers == isFollower && !route.IsPrivate))
         {

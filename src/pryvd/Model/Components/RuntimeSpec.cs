@@ -3,16 +3,18 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The fields of a spec that are used to start a process. Only a change to these fields requires a restart; changes to count,
-/// placement, checks, routes and delays do not. <see cref="SpecFields"/> classifies each field.
+/// Selects the fields of a spec that are used to start a process. Only a change to these fields requires a restart. Changes to
+/// the count, placement, checks, routes and delays do not. <see cref="SpecFields"/> classifies each field.
 /// </summary>
 public static class RuntimeSpec
 {
     /// <summary>
     /// Returns a fingerprint of the spec's runtime settings. Specs with equal fingerprints start identical processes.
     /// </summary>
-    /// <param name="withFiles">Whether to include files whose change requires a restart. Until 0.6: nodes of version 0.3 omit
-    /// these files, so they are included only in a cluster without such nodes.</param>
+    /// <param name="withFiles">
+    /// Whether the fingerprint covers files whose change requires a restart. Until 0.6: nodes of version 0.3 leave these files
+    /// out of the fingerprint, so pass false while the cluster has such nodes.
+    /// </param>
     public static string Fingerprint(ComponentSpec spec, bool withFiles = false) =>
         SpecJson.Write(
             RuntimeFieldsOf(spec, withFiles) with

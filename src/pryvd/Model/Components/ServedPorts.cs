@@ -3,9 +3,9 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Lists the serving ports that cannot be inferred from an instance's health. Normally a healthy instance serves on all its
-/// regular ports, and an unhealthy one on none. Two exceptions are listed here: ports of a healthy part in an unhealthy instance,
-/// and spare ports used during a start-first update.
+/// Lists the ports of an instance that serve requests in two special cases. Normally a healthy instance serves on all its regular
+/// ports and an unhealthy instance on none, so nothing is listed. The first special case is a healthy part in an unhealthy
+/// instance. The second is a temporary process that serves on spare ports during a start-first update.
 /// </summary>
 /// <param name="Text">The serialized form: NAME=NUMBER pairs, sorted by name and separated by commas.</param>
 public sealed record ServedPorts(string Text)

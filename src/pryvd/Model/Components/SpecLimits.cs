@@ -1,7 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Limits of a single spec. They determine which commands are rejected, so they may change only with a new cluster version.
+/// The size limits of a single spec. They may change only with a new cluster version, because all nodes must reject the same
+/// commands.
 /// </summary>
 public static class SpecLimits
 {

@@ -16,10 +16,10 @@ public enum Driver
 /// <summary>Decides whether an instance waits for its dead node or starts on another node.</summary>
 public enum HomePolicy
 {
-    /// <summary>The instance waits for its node, which has the only copy of its data.</summary>
+    /// <summary>If the node dies, the instance waits for it to return, because the node has the only copy of the data.</summary>
     Wait,
 
-    /// <summary>The instance keeps no data, and is placed on another node with an empty folder.</summary>
+    /// <summary>The instance keeps no data. If its node dies, it starts on another node with an empty data folder.</summary>
     Anywhere,
 
     /// <summary>
@@ -57,8 +57,10 @@ public sealed record ArtifactRef(string Sha256, long Size, ArtifactFormat Format
 /// <summary>A container image. Its content is the component's artifact, which nodes download from each other.</summary>
 /// <param name="Name">The name given in the component file.</param>
 /// <param name="Id">The image id in container engines, the same on all nodes: sha256: and 64 digits.</param>
-/// <param name="Data">Container paths that are stored in the instance's home. The first is
-/// <see cref="InstanceVariables.Data"/>.</param>
+/// <param name="Data">
+/// The container paths that are stored in the instance's data folder. The first path is the value of
+/// <see cref="InstanceVariables.Data"/>.
+/// </param>
 public sealed record ImageSpec(string Name, string Id, IReadOnlyList<string> Data)
 {
     public const string DefaultData = "/data";
@@ -91,7 +93,9 @@ public sealed record PortSpec(string Name, int? Fixed)
 
     public PortProtocol Protocol { get; init; }
 
-    /// <summary>The port's number at the component's address in the private network, or null for the default.</summary>
+    /// <summary>
+    /// The number under which the port is reachable at the component's address in the private network, or null for the default.
+    /// </summary>
     public int? Internal { get; init; }
 
     public PortExposure Exposure { get; init; }
@@ -100,8 +104,8 @@ public sealed record PortSpec(string Name, int? Fixed)
     public int? NamedNumber => Internal ?? Inside ?? Fixed;
 
     /// <summary>
-    /// Whether the port is reachable from outside the cluster while the private network is enabled. By default, this is true only
-    /// for a container port published on an explicit port number or address, as in a compose file.
+    /// Whether the port is reachable from outside the cluster while the private network is enabled. By default, only a container
+    /// port that is published with an explicit port number or address is reachable. This matches the behavior of compose files.
     /// </summary>
     public bool IsPublic =>
         Exposure == PortExposure.Default
@@ -155,8 +159,10 @@ public enum CheckKind
 
 /// <summary>A health check, which runs on the instance's own node.</summary>
 /// <param name="Port">Name of one of the instance's ports. Empty for process and command checks.</param>
-/// <param name="Path">The HTTP or HTTPS path (2xx or 3xx is healthy), or the gRPC service name. For a process check see
-/// <see cref="RunOnce"/>. Otherwise empty.</param>
+/// <param name="Path">
+/// For an HTTP or HTTPS check, the URL path (status 2xx or 3xx is healthy). For a gRPC check, the service name. For a process
+/// check, see <see cref="RunOnce"/>. Otherwise empty.
+/// </param>
 /// <param name="Command">For a command check, the command (exit code 0 is healthy). For an HTTP check, the Host header, or empty
 /// to use the target address.</param>
 /// <param name="Failures">Consecutive failures that make the instance unhealthy.</param>
@@ -267,7 +273,7 @@ public sealed record RouteSpec(string Host, string Port, bool ToFollowers = fals
     /// <summary>The path prefix of the route, such as /api. Empty matches all paths that no other route matches.</summary>
     public string Path { get; init; } = "";
 
-    /// <summary>If true, the host name exists only in the private network, and proxies and DNS do not learn of it.</summary>
+    /// <summary>If true, the host name exists only in the private network and is not published to proxies or DNS.</summary>
     public bool IsPrivate { get; init; }
 }
 

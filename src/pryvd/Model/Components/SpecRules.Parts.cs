@@ -29,7 +29,8 @@ public static partial class SpecRules
 
     private static IEnumerable<SpecError> Parts(ComponentSpec spec, bool hasVars)
     {
-        // Sums the counts instead of enumerating the processes, because a component file may request two billion processes.
+        // Sum the counts instead of enumerating the processes, because an invalid component file may request billions of
+        // processes.
         if (spec.Parts.Sum(part => Math.Max(1L, part.Count)) is > SpecLimits.Parts and var processCount)
         {
             yield return TooMany("parts", (int)Math.Min(processCount, int.MaxValue), SpecLimits.Parts);
@@ -194,8 +195,8 @@ public static partial class SpecRules
         && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
-    /// Returns true if a data path in the container needs its own mount from the instance's data folder. It does not if it has no
-    /// folder name and is nested in another data path, whose folder then stores it.
+    /// Returns true if a data path in the container needs its own mount from the instance's data folder. A path needs no mount if
+    /// it lies inside another data path and has no folder name of its own. Its files are then stored in the outer path's folder.
     /// </summary>
     /// <param name="path">The path in the container.</param>
     /// <param name="all">All data paths.</param>
@@ -320,7 +321,7 @@ public static partial class SpecRules
             ) > 0
         )
         {
-            // Each pass removes the parts that depend on none of the remaining ones.
+            // Each iteration removes the parts that do not depend on any remaining part.
         }
 
         return remaining.FirstOrDefault()?.Name;

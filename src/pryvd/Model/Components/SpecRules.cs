@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Validates a spec's limits, internal references and requirements. The file parser shows all errors with their positions. The
-/// replicated command rejects a spec with the first error and stores that message in its reply.
+/// Validates a spec's limits, internal references and requirements. The component file parser shows all errors with their
+/// positions. The Raft command that stores a spec reports only the first error, and saves that message in its reply.
 /// </summary>
 public static partial class SpecRules
 {

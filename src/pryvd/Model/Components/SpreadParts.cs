@@ -4,9 +4,9 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Parts that run on several nodes (<see cref="ComponentSpec.Nodes"/>). The component's only instance keeps all parts and all
-/// data. The further copies of a part are the instances of a derived component, such as <c>shop.web</c>, which keeps no data.
-/// Growing and shrinking therefore neither move data nor restart anything.
+/// Supports parts that run on several nodes (<see cref="ComponentSpec.Nodes"/>). The component's single instance runs all parts
+/// and stores all data. The additional copies of a part are instances of a generated (derived) component, such as
+/// <c>shop.web</c>, which stores no data. Changing the number of nodes therefore moves no data and restarts nothing.
 /// </summary>
 public static class SpreadParts
 {
@@ -17,7 +17,10 @@ public static class SpreadParts
 
     public static string NameOf(string owner, string part) => $"{owner}.{part}";
 
-    /// <summary>Returns the specs of the derived components that a spec asks for. A clone stays on one node.</summary>
+    /// <summary>
+    /// Returns the specs of the generated components that run a component's parts on additional nodes. Returns none for a clone,
+    /// because a clone runs on one node only.
+    /// </summary>
     public static IEnumerable<ComponentSpec> Derive(ComponentSpec owner) =>
         owner.Parts.Where(part => part.Nodes > 1 && owner.Cloned is null).Select(part => Derive(owner, part));
 
@@ -41,28 +44,38 @@ public static class SpreadParts
             Spread = owner.Spread,
             Priority = owner.Priority,
 
-            // The owner's instance has been the canary, and has verified the version.
+            // The additional copies of a part need no canary or verify check, because the original component's instance has
+            // already tested the version.
             Update = owner.Update is { } update ? update with { Canary = 0, Verify = null, RollsBackData = false } : null,
         };
     }
 
-    /// <summary>Returns the derived components of a component, including those that are being deleted.</summary>
+    /// <summary>
+    /// Returns the components that were generated to run a component's parts on additional nodes, including those that are being
+    /// deleted.
+    /// </summary>
     public static IEnumerable<Component> DerivedFrom(this ComponentTables running, string owner) =>
         _byOwner.GetValue(running.Components, all =>
             all.Values.Where(item => item.Spec.Owner.Length > 0).ToLookup(item => item.Spec.Owner, StringComparer.Ordinal)
         )[owner];
 
-    /// <summary>Returns a component and its derived components, which users see as one.</summary>
+    /// <summary>
+    /// Returns a component together with the components generated to run its parts on additional nodes. Operators see them all as
+    /// one component.
+    /// </summary>
     public static IEnumerable<Component> WithDerived(this ComponentTables running, Component owner) =>
         running.DerivedFrom(owner.Name).Prepend(owner);
 
-    /// <summary>Returns the owner of a derived component, and the name itself for any other component.</summary>
+    /// <summary>
+    /// For a component that was generated to run a part on additional nodes, returns the name of the component that defines the
+    /// part. Any other name is returned unchanged.
+    /// </summary>
     public static string OwnerOrSelf(this ComponentTables running, string component) =>
         running.Components.GetValueOrDefault(component)?.Spec.Owner is { Length: > 0 } owner ? owner : component;
 
     /// <summary>
-    /// A published port stays with the owner's instance. If the copies had its number too, that instance could not move or fail
-    /// over to their nodes.
+    /// Removes the fixed port number for the additional copies of a part. Only the original instance publishes that number. If
+    /// the copies also used it, the original instance could not move or fail over to their nodes because of the port conflict.
     /// </summary>
     private static PortSpec WithoutNodeNumber(PortSpec port) =>
         new(port.Name, Fixed: null)

@@ -15,13 +15,19 @@ public static class StandIns
     /// </summary>
     public const string Name = "stand-in";
 
-    /// <summary>Time for proxies on all nodes to reload after the cluster has recorded that a route leads elsewhere.</summary>
+    /// <summary>
+    /// Time allowed for the proxies on all nodes to reload after the cluster has recorded a new target for a route.
+    /// </summary>
     public const int ProxyReloadMs = 3_000;
 
-    /// <summary>Maximum time for a process to finish its requests. A WebSocket, for example, never ends by itself.</summary>
+    /// <summary>
+    /// Maximum time to wait for a process to finish its open requests. A limit is needed because some requests, such as
+    /// WebSockets, never end.
+    /// </summary>
     public const int MaxFinishMs = 30_000;
 
-    // A port name cannot contain a slash, so the name of a spare port never collides with one.
+    // The suffix that turns a port name into the name of its spare port. Regular port names cannot contain a slash, so the names
+    // never collide.
     private const string SpareSuffix = "/spare";
 
     // Caches the derived assignments, so that callers can detect changes by reference equality.
@@ -40,7 +46,10 @@ public static class StandIns
     public static IEnumerable<string> OwnersIn(ComponentSpec spec) =>
         spec.ProcessSpecs.Where(process => process.StartsFirst).Select(process => spec.Parts.Count > 0 ? process.Name : "");
 
-    /// <summary>The time that an update spends on purpose before the regular process of the new version starts.</summary>
+    /// <summary>
+    /// Returns the maximum time that a start-first update deliberately waits before it starts the regular process of the new
+    /// version. This covers the health observation period, the proxy reload and the completion of open requests.
+    /// </summary>
     public static int MaxHandoverMs(ComponentSpec spec) =>
         OwnersIn(spec).Any() ? spec.EffectiveUpdatePolicy.HealthyForMs + ProxyReloadMs + MaxFinishMs : 0;
 
@@ -77,11 +86,11 @@ public static class StandIns
         return [.. spec.Ports, .. spare];
     }
 
-    /// <summary>Filters the assigned port numbers, excluding the spare ports used during start-first updates.</summary>
+    /// <summary>Returns the assigned port numbers without the spare ports used during start-first updates.</summary>
     public static IReadOnlyDictionary<string, int> RegularPorts(IEnumerable<KeyValuePair<string, int>> all) =>
         Sorted(all.Where(port => !IsSpare(port.Key)));
 
-    /// <summary>Filters the assigned port numbers, keeping only the spare ports used during start-first updates.</summary>
+    /// <summary>Returns only the assigned numbers of the spare ports used during start-first updates.</summary>
     public static IReadOnlyDictionary<string, int> SparePorts(IEnumerable<KeyValuePair<string, int>> all) =>
         all.Any(port => IsSpare(port.Key)) ? Sorted(all.Where(port => IsSpare(port.Key))) : Assignment.NoPorts;
 

@@ -8,7 +8,7 @@ public static class Standbys
     public const int MinIntervalMs = 1_000;
     public const int MaxIntervalMs = SpecLimits.DayMs;
 
-    /// <summary>Used when a component needs a standby and no interval is configured.</summary>
+    /// <summary>The standby sync interval for a component that needs a standby when no interval is configured.</summary>
     private const int DefaultIntervalMs = 60_000;
 
     /// <summary>

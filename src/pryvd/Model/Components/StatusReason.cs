@@ -39,7 +39,7 @@ public enum StatusReason
     Releasing,
 
     /// <summary>
-    /// The instance keeps running its old version, because the new one is unavailable on its node or the <c>release</c> hook
+    /// The instance keeps running its old version, because the new version is unavailable on its node or its <c>release</c> hook
     /// failed.
     /// </summary>
     GivenUp,

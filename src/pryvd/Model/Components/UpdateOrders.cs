@@ -5,7 +5,7 @@ public static class UpdateOrders
 {
     /// <summary>
     /// Sets the start-first update order for compose services that have a route and write no data. An existing stop-first service
-    /// keeps its order, because it may rely on never running twice.
+    /// keeps its order, because it may not tolerate two processes running at once.
     /// </summary>
     /// <param name="current">The spec stored in the cluster, or null for a new project.</param>
     /// <param name="isSupported">Whether all nodes support the update order setting. If not, all services are replaced

@@ -62,7 +62,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             );
         var failed = component.Update.Failed > 0 ? $"version {component.Update.Failed} failed: {component.Update.Reason}" : "";
 
-        // Instances on unresponsive or removed nodes get the new version when they return, and do not block a restart.
+        // Instances on unresponsive or removed nodes do not block a restart. They get the new version when their node returns.
         var onlyAbsentRemain =
             component.Update.Stage == UpdateStage.None
             && wanted.TrueForAll(assignment =>
@@ -138,7 +138,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
                     + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
         }
 
-        // If the update can be rolled back automatically, the rollback at the deadline ends the wait, so no operator is needed.
+        // No operator is needed if the update has automatic rollback, because the rollback at the deadline ends the wait.
         var isLate = state.TimeMs - state.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
         var isAlone = !state.Nodes.Active.Any(node =>
             node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
@@ -185,7 +185,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
         subset
             .Select(assignment =>
-                // Ignore a status about a failed update if the instance has since been reassigned the version that it is running.
+                // Ignore a status about a failed update if the instance has since been told to keep the version that it is
+                // already running.
                 running.StatusOf(assignment)
                     is { } status
                 && (status.Reason == StatusReason.GivenUp)

@@ -15,7 +15,7 @@ public enum UpdateStage
     Rolling,
 
     /// <summary>
-    /// Like rolling, but without waiting for instances to stay healthy, because an operator promoted the version.
+    /// An operator has promoted the version. Instances are updated one after another, without waiting for each to stay healthy.
     /// </summary>
     Promoted,
 
@@ -25,7 +25,7 @@ public enum UpdateStage
     Returning,
 }
 
-/// <summary>The state of a component's update, from which the planner continues.</summary>
+/// <summary>The stored state of a component's update. The planner reads it to decide the next step.</summary>
 /// <param name="IsPaused">If true, no instance gets another version until an operator resumes the update.</param>
 /// <param name="Failed">The version whose failure caused the rollback to the current one, or 0.</param>
 /// <param name="Reason">Why that version failed.</param>
@@ -33,7 +33,7 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
 {
     public static readonly UpdateState None = new(UpdateStage.None, IsPaused: false, 0, "");
 
-    /// <summary>True if the update policy handles a failure of the new version.</summary>
+    /// <summary>True if the update is monitored, so that the update policy reacts if the new version fails.</summary>
     public bool IsTrial => Stage is UpdateStage.Canary or UpdateStage.Rolling or UpdateStage.Promoted;
 
     /// <summary>

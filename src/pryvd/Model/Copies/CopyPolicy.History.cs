@@ -10,7 +10,8 @@ public static partial class CopyPolicy
     public const string HistorySuffix = ".history-";
 
     /// <summary>
-    /// Beyond this many newest rounds only one per minute is kept, which bounds the history of short intervals.
+    /// The number of most recent history snapshots that are all kept. Of the older snapshots, at most one per minute is kept.
+    /// This limits the size of the history when standbys are synced frequently.
     /// </summary>
     private const int MaxDenseRounds = 120;
 
@@ -18,19 +19,25 @@ public static partial class CopyPolicy
     private const long MinHistoryFreeBytes = 512L << 20;
     private const long MaxHistoryFreeBytes = 20L << 30;
 
-    /// <summary>While the disk is short, each pass deletes one in this many snapshots.</summary>
+    /// <summary>
+    /// While disk space is low, each cleanup deletes this fraction (1/N) of the history snapshots, oldest first.
+    /// </summary>
     private const int ShortageDivisor = 10;
 
-    /// <summary>Returns how far back the history of an instance reaches, or 0 if no history is kept.</summary>
+    /// <summary>Returns how long snapshots of earlier standby syncs are kept, in milliseconds, or 0 if none are kept.</summary>
     public static long HistoryMs(ClusterState state) => SettingRule.StandbyHistoryHours.Read(state.Vars) * MsPerHour;
 
     /// <summary>
-    /// Returns true if history must give way to other data. A tenth of the disk stays free, within fixed limits.
+    /// Returns true if disk space is so low that history snapshots must be deleted. The threshold for free space is a tenth of
+    /// the disk, limited by a fixed minimum and maximum.
     /// </summary>
     public static bool IsShortForHistory(long freeBytes, long totalBytes) =>
         freeBytes < Math.Clamp(totalBytes / 10, MinHistoryFreeBytes, MaxHistoryFreeBytes);
 
-    /// <summary>Returns the copies with the expiry of each history snapshot filled in, which depends on its neighbours.</summary>
+    /// <summary>
+    /// Returns the data copies with an expiry time set on each history snapshot. A snapshot's expiry depends on the snapshots
+    /// taken before and after it.
+    /// </summary>
     public static IReadOnlyList<DataCopy> WithHistoryExpiry(IReadOnlyList<DataCopy> copies, ClusterState state)
     {
         var expiries = HistoryExpiries(copies, state);
@@ -57,8 +64,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// The first snapshot of each hour is kept for the whole period. Any other is kept for an hour after the next one was taken,
-    /// because it has the data of every moment until then.
+    /// Returns the expiry time of a history snapshot. The newest snapshot and the first snapshot of each hour are kept for the
+    /// whole history period. Any other snapshot is kept for up to an hour after the next one was taken, because a restore to any
+    /// time between the two needs it.
     /// </summary>
     private static long HistoryExpiry(List<DataCopy> oldestFirst, int index, long historyMs)
     {
@@ -95,7 +103,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// A job may be reading any snapshot, and the newest may be the last good copy of an instance that has failed.
+    /// Returns the history snapshots of one instance that may be deleted. None may be deleted during a restore or clone job,
+    /// because the job may be reading any of them. The newest snapshot is kept if it may be the last good copy of a failed
+    /// instance.
     /// </summary>
     private static IEnumerable<DataCopy> DeletableHistory(
         List<DataCopy> oldestFirst,
@@ -113,7 +123,10 @@ public static partial class CopyPolicy
         return MayBeNeeded(oldestFirst[^1], context with { LocalHome = home }) ? oldestFirst.SkipLast(1) : oldestFirst;
     }
 
-    /// <summary>A snapshot that expired during an outage or through a jump of the clock gets another hour.</summary>
+    /// <summary>
+    /// Returns true if a history snapshot has expired. A snapshot that expired while the node was down, or because the clock
+    /// jumped, is kept for one more hour.
+    /// </summary>
     private static bool HasHistoryExpired(long expiresMs, RetentionContext context)
     {
         var isLate = expiresMs < context.RunningSinceMs && context.NowMs - expiresMs > MsPerHour;

@@ -21,7 +21,8 @@ public enum LastCopyKind
 }
 
 /// <summary>
-/// The only or newest available copy of an instance's data. The current data folder of an assigned instance does not count.
+/// A copy of an instance's data, such as a standby, that is the only or the newest one still available. The data folder that an
+/// assigned instance currently uses is never reported this way.
 /// </summary>
 public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
 {
@@ -83,8 +84,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if this data copy blocks removing the node unless an explicit flag is passed. Two cases cause only a warning:
-    /// the node is unresponsive, so its data cannot be transferred, or an operator has deleted the component.
+    /// Returns true if this data copy prevents removing the node unless the operator passes an explicit flag. In two cases the
+    /// copy causes only a warning. The first is an unresponsive node, whose data cannot be transferred anyway. The second is a
+    /// component that an operator has deleted.
     /// </summary>
     public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
         IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;

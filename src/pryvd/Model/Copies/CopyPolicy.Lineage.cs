@@ -66,16 +66,16 @@ public static partial class CopyPolicy
         standbyNode.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>
-    /// Returns true if the standby is complete and still valid: since its last sync, the instance's data has not been replaced
-    /// and the standby node has not been reassigned.
+    /// Returns true if the standby is complete and still valid. A standby becomes invalid if, after its last sync, the instance's
+    /// data is replaced or its standby node is reassigned.
     /// </summary>
     public static bool IsCurrent(Assignment assignment, StandbyCopy? copy) =>
         copy is { IsComplete: true } && copy.Lineage == assignment.History.Lineage && copy.Term == assignment.History.StandbyTerm;
 
     /// <summary>
-    /// Returns true if a sync may overwrite the standby on the given node. The instance's data folder must also pass
-    /// <see cref="MayStartFromHome"/>. The sending node must have confirmed that its disk was not restored from an older image,
-    /// because it could otherwise overwrite a newer standby.
+    /// Returns true if a sync may overwrite the standby on the given node. The caller must also check the instance's data folder
+    /// with <see cref="MayStartFromHome"/>. The sending node must have confirmed that its disk was not restored from an older
+    /// image. Otherwise its old data could overwrite a newer standby.
     /// </summary>
     public static bool MayOverwriteStandby(Assignment assignment, NodeId standbyNode, bool isDiskVerified) =>
         isDiskVerified && assignment.Standby == standbyNode;
@@ -116,8 +116,8 @@ public static partial class CopyPolicy
             return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } orphaned && orphaned.Node == node;
         }
 
-        // A standby sync from before the instance moved to this node was recorded on the previous node's disk, so it proves
-        // nothing about this disk.
+        // Ignore a standby sync that happened before the instance moved to this node. That sync was recorded on the previous
+        // node's disk, so it says nothing about the age of this node's disk.
         var job = state.Jobs.GetValueOrDefault(assignment.HomeJob);
         var isFromPreviousHome = job is not null && (job.IsOpen || !(disk with { Ms = job.ChangedMs }).IsBefore(standbyMs));
         return assignment.Node == node && !isFromPreviousHome && !HasLostHome(state, assignment);

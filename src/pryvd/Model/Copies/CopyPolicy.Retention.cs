@@ -27,9 +27,13 @@ public static partial class CopyPolicy
     /// is up to date.
     /// </summary>
     /// <param name="copies">All data copies on one node.</param>
-    /// <param name="runningSinceMs">Since when the node has run without a clock jump. A data copy that expired earlier is
-    /// retained for another day, because the outage may also have destroyed the current data.</param>
-    /// <param name="isDiskShort">Whether history must give way; see <see cref="IsShortForHistory"/>.</param>
+    /// <param name="runningSinceMs">
+    /// The time since which the node has been running without a clock jump. A data copy that expired before this time is kept for
+    /// one more day, because the outage may have destroyed the instance's current data.
+    /// </param>
+    /// <param name="isDiskShort">
+    /// Whether disk space is so low that history snapshots must be deleted; see <see cref="IsShortForHistory"/>.
+    /// </param>
     public static IReadOnlyList<RetentionDecision> PlanRetention(
         IReadOnlyList<DataCopy> copies,
         ClusterState state,
@@ -65,13 +69,15 @@ public static partial class CopyPolicy
     public static bool IsSuperseded(DataCopy copy, IReadOnlyCollection<string> elsewhere) =>
         copy.Role is not (CopyRole.Orphaned or CopyRole.PreUpdate) && elsewhere.Contains($"{copy.Instance}");
 
-    /// <summary>Whether data of this generation was created before its component was purged.</summary>
+    /// <summary>Returns true if a data folder with this generation was created before the component's data was purged.</summary>
     public static bool IsPurged(ClusterState state, string component, long generation) =>
         generation < state.Running.EmptyFrom(component);
 
     /// <summary>Returns the id of the job that moved the instance from this node to another node, or null.</summary>
-    /// <param name="homeJob">Id of the job that moved the data to this node. Job ids only increase, so an outdated cluster state
-    /// is harmless.</param>
+    /// <param name="homeJob">
+    /// Id of the job that moved the data to this node. Job ids only increase, so an outdated cluster state cannot make an earlier
+    /// move look like a later one.
+    /// </param>
     public static long? MovedAwayBy(ClusterState state, NodeId self, InstanceId instance, long homeJob) =>
         HomeLocation(state, instance) is var (node, last) && node != self && last > homeJob ? last : null;
 
@@ -154,14 +160,15 @@ public static partial class CopyPolicy
             return false;
         }
 
-        // The staging folder on a move's target node counts as the instance's data even before the first start renames the
-        // folder.
+        // After a move, the staging folder on the target node already counts as the instance's data. The folder is only renamed
+        // when the instance first starts there.
         if (copy.Role == CopyRole.Staging && HomeLocation(state, instance) != (copy.Node, copy.Job))
         {
             return false;
         }
 
-        // A pre-update snapshot is deleted together with the standby folder that contains the snapshot.
+        // A pre-update snapshot inside this standby folder does not count as another copy, because it is deleted together with
+        // the folder.
         var others = all.Where(other => other.Instance?.First == instance.First)
             .Where(other => other.Node != copy.Node || other.Folder != copy.Folder || IsStandbyOf(copy, other));
         return !others.Any(other => Replaces(state, other, copy));
@@ -248,8 +255,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the data copy belongs to a purged component. Staging folders are exempt, because a backup that is being
-    /// restored contains an old marker file.
+    /// Returns true if the data copy belongs to a component whose data was purged. Returns false for staging folders: a backup
+    /// that is being restored contains an old marker file and would be mistaken for purged data.
     /// </summary>
     private static bool IsCopyPurged(ClusterState state, DataCopy copy)
     {
@@ -363,8 +370,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Deletes an expired data copy, unless it may still be needed to recover the instance. In that case the expiry is extended,
-    /// so that the data is also kept for a while after the recovery.
+    /// Decides whether to delete an expired data copy. If the copy may still be needed to recover the instance, its expiry is
+    /// extended instead. The copy is therefore also kept for a while after the recovery.
     /// </summary>
     private static RetentionDecision? DecideExpiry(DataCopy copy, RetentionContext context)
     {

@@ -33,8 +33,8 @@ public sealed record DataCopy
     public CopyReason Reason { get; init; }
 
     /// <summary>
-    /// Id of the job associated with this folder, or 0. That job is writing the folder, has retired it, or is turning it from a
-    /// standby into the active data.
+    /// Id of the job associated with this folder, or 0. The job is either writing the folder, has replaced it with other data, or
+    /// is promoting it from a standby to the instance's data folder.
     /// </summary>
     public long Job { get; init; }
 
@@ -87,7 +87,7 @@ public enum CopyRole
     /// <summary>The data from before an update, kept inside the folder of a standby.</summary>
     PreUpdate,
 
-    /// <summary>A snapshot of an earlier standby round, which shares its blocks with the standby.</summary>
+    /// <summary>A snapshot from an earlier standby sync. It shares disk blocks with the current standby.</summary>
     History,
 
     /// <summary>A former data folder of the instance, retained until it expires.</summary>
@@ -122,7 +122,7 @@ public enum CopyReason
     /// <summary>The instance was removed by scaling down or by deleting its component.</summary>
     Unassigned,
 
-    /// <summary>The folder is the home of a clone, which started with the data of another instance.</summary>
+    /// <summary>The folder is the data folder of a clone, which started with a copy of another instance's data.</summary>
     Cloned,
 
     NoMarker,

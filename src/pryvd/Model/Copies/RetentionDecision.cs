@@ -1,7 +1,10 @@
 namespace Pryvd.Model.Copies;
 
 /// <summary>The retention action that a node must apply to one of its data copies.</summary>
-/// <param name="Next">The record after <see cref="RetentionAction.Retire"/> or <see cref="RetentionAction.Update"/>.</param>
+/// <param name="Next">
+/// The new record of the data copy, for the actions <see cref="RetentionAction.Retire"/> and
+/// <see cref="RetentionAction.Update"/>.
+/// </param>
 public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, DataCopy Next);
 
 public enum RetentionAction
@@ -9,7 +12,7 @@ public enum RetentionAction
     /// <summary>Rename the data folder of an instance that now runs on another node.</summary>
     Retire,
 
-    /// <summary>Store a new expiry or reason.</summary>
+    /// <summary>Store a new expiry time or retention reason for the data copy.</summary>
     Update,
 
     Delete,

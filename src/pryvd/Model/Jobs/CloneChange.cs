@@ -2,10 +2,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A change that a job makes to the clone that it works on, together with a step.</summary>
+/// <summary>
+/// A job's request to create, update or delete a cloned component. The change is applied atomically with a job step.
+/// </summary>
 /// <param name="Spec">The new spec of the clone, or null to delete the clone with its data.</param>
 public sealed record CloneChange(string Name, ComponentSpec? Spec)
 {
-    /// <summary>Whether the change creates the clone. It is rejected if the name is in use.</summary>
+    /// <summary>
+    /// Whether this change creates the clone. If so, the change is rejected when a component with that name already exists.
+    /// </summary>
     public bool IsNew { get; init; }
 }

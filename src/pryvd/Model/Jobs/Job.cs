@@ -20,7 +20,7 @@ public sealed record Job
     /// <summary>The component whose data a job copies into a clone.</summary>
     public static readonly JobField<string> CloneOf = JobField.Text("clone_of");
 
-    /// <summary>0 until the job has been started.</summary>
+    /// <summary>The job number, or 0 until the job has been started.</summary>
     public long Id { get; init; }
 
     /// <summary>The kind of operation, such as <c>drain</c>. Its steps are defined in the folder Operations.</summary>
@@ -65,7 +65,7 @@ public sealed record Job
     }
 }
 
-/// <summary>A job's record after a step, and the node changes that are applied together with it.</summary>
+/// <summary>The result of a job step: the job's new record, and the node changes that are applied atomically with it.</summary>
 public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
 {
     /// <summary>Decisions about instances that are applied together with the step.</summary>
@@ -74,10 +74,10 @@ public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
     /// <summary>Moves of users between instances that are applied together with the step.</summary>
     public ImmutableArray<UserHomeChange> Users { get; init; } = [];
 
-    /// <summary>The keys in <see cref="ClusterState.Backups"/> of everything that the step backed up.</summary>
+    /// <summary>The items that the step backed up, as keys of <see cref="ClusterState.Backups"/>.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
-    /// <summary>The change to the job's clone that is applied together with the step, or null.</summary>
+    /// <summary>The change to the cloned component that is applied atomically with the job step, or null.</summary>
     public CloneChange? CloneChange { get; init; }
 
     /// <summary>True if the step only needs Raft leadership to be transferred to another node.</summary>
@@ -108,8 +108,8 @@ public enum JobState
 }
 
 /// <summary>
-/// Reassigns a user to another instance as part of a job step. The change is rejected if either instance has stopped or moved
-/// since the decision.
+/// Reassigns a user to another instance as part of a job step. The change is rejected if the source or target instance has
+/// stopped or moved since the step was evaluated.
 /// </summary>
 /// <param name="Key">The key of the <see cref="Users.UserName"/>.</param>
 /// <param name="FromGeneration">Assignment generation of the source instance.</param>
@@ -117,8 +117,8 @@ public enum JobState
 public sealed record UserHomeChange(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
 {
     /// <summary>
-    /// For a user that the cluster does not know yet, the name under which the user is created in <see cref="To"/>. Otherwise
-    /// empty.
+    /// If the user does not exist in the cluster yet, the name under which the user is created in the instance <see cref="To"/>.
+    /// Otherwise empty.
     /// </summary>
     public string NewName { get; init; } = "";
 

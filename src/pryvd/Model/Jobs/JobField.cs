@@ -22,10 +22,10 @@ public sealed class JobField<T>(string key, Func<string, T> parse, Func<T, strin
 /// </summary>
 public static class JobField
 {
-    /// <summary>An empty text is stored as absent.</summary>
+    /// <summary>Declares a text field. An empty string is not stored.</summary>
     public static JobField<string> Text(string key) => new(key, text => text, text => text);
 
-    /// <summary>False is stored as absent.</summary>
+    /// <summary>Declares a boolean field. The value false is not stored.</summary>
     public static JobField<bool> Flag(string key) => new(key, text => text.Length > 0, isSet => isSet ? "yes" : "");
 
     /// <summary>
@@ -34,21 +34,21 @@ public static class JobField
     /// </summary>
     public static JobField<long> Integer(string key) => new(key, text => ParseInteger(text) ?? 0, FormatInteger);
 
-    /// <summary>Null is stored as absent.</summary>
+    /// <summary>Declares an optional instance id field. A null value is not stored.</summary>
     public static JobField<long?> OptionalInteger(string key) =>
         new(key, ParseInteger, number => number is null ? "" : FormatInteger(number.Value));
 
-    /// <summary>Stored in whole milliseconds. An absent entry is read as zero.</summary>
+    /// <summary>Declares a duration field, stored in whole milliseconds. A missing entry is read as zero.</summary>
     public static JobField<TimeSpan> Duration(string key) =>
         new(key, text => TimeSpan.FromMilliseconds(ParseInteger(text) ?? 0), time => FormatInteger((long)time.TotalMilliseconds));
 
-    /// <summary>Null is stored as absent.</summary>
+    /// <summary>Declares an optional instance id field. A null value is not stored.</summary>
     public static JobField<InstanceId?> Instance(string key) => new(key, ParseInstance, instance => instance?.ToString() ?? "");
 
-    /// <summary>The items must not contain spaces. An empty list is stored as absent.</summary>
+    /// <summary>Declares a field with a list of strings, which must not contain spaces. An empty list is not stored.</summary>
     public static JobField<IReadOnlyList<string>> List(string key) => new(key, ParseList, items => string.Join(' ', items));
 
-    /// <summary>An empty list is stored as absent.</summary>
+    /// <summary>Declares a field with a list of instance ids. An empty list is not stored.</summary>
     public static JobField<IReadOnlyList<InstanceId>> InstanceList(string key) =>
         new(key, ParseInstances, instances => string.Join(' ', instances));
 

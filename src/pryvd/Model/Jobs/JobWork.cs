@@ -36,7 +36,7 @@ public sealed record JobWork
     /// </summary>
     public const string Take = "take";
 
-    /// <summary>Runs the hook <see cref="Command"/> of the job's instance.</summary>
+    /// <summary>Runs a hook of the job's instance. <see cref="Command"/> names the hook.</summary>
     public const string Hook = "hook";
 
     /// <summary>Copies the data of the job's user to an instance on this node.</summary>
@@ -67,16 +67,21 @@ public sealed record JobWork
     public const string UserRemains = "user-remains";
 
     /// <summary>
-    /// Copies the data of the running instance <see cref="Command"/> into a staging folder. The result is its id.
+    /// Takes a snapshot of a running instance's data into a staging folder. <see cref="Command"/> names the instance. The result
+    /// is the snapshot's id.
     /// </summary>
     public const string Snapshot = "snapshot";
 
-    /// <summary>Copies the last output of the instance <see cref="Command"/> into the job's output.</summary>
+    /// <summary>
+    /// Copies an instance's most recent log lines into the job's output. <see cref="Command"/> names the instance.
+    /// </summary>
     public const string CopyOutput = "copy-output";
 
     private const string RunPrefix = "_job-";
 
-    /// <summary>EPOCH-INDEX of the command that assigned the task, or empty until that command is applied.</summary>
+    /// <summary>
+    /// The task id, in the form EPOCH-INDEX of the log entry that assigned the task. Empty until that entry is applied.
+    /// </summary>
     public string Id { get; init; } = "";
 
     public required NodeId Node { get; init; }
@@ -86,7 +91,7 @@ public sealed record JobWork
     /// <summary>The action's argument. For <see cref="Run"/> it is a shell command line.</summary>
     public string Command { get; init; } = "";
 
-    /// <summary>If true, the running task is to be stopped.</summary>
+    /// <summary>If true, the node must stop the running task.</summary>
     public bool Stop { get; init; }
 
     /// <summary>Index of the command that assigned the task.</summary>

@@ -21,8 +21,8 @@ public static class AddressKeys
     public static string Instance(InstanceId instance) => $"instance/{instance.First}";
 
     /// <summary>
-    /// Returns the key of a container's address in the private network. The key includes the node, so that after a move,
-    /// connections to the previous node can be identified.
+    /// Returns the allocation key for a container's address in the private network. The key includes the node, so a moved
+    /// container gets a new address. Connections that still go to the previous node can then be recognized.
     /// </summary>
     public static string Container(Assignment assignment, string part) =>
         $"{ContainerPrefix}{assignment.Instance}/{part}/{assignment.Node.Value}";

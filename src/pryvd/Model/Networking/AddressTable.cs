@@ -34,9 +34,9 @@ public sealed record AddressTable
     public AddressTable Remove(string key, int offset) => new() { ByKey = ByKey.Remove(key), Used = Used.Remove(offset) };
 
     /// <summary>
-    /// Returns a free address offset, or null if there is none. The search starts at a hash of the key, so a recreated name
-    /// usually gets its old address. It also keeps a deleted component's address, which clients may have cached, from going to
-    /// the next new component.
+    /// Returns a free address offset, or null if there is none. The search starts at a hash of the key, so a recreated component
+    /// usually gets its old address back. This also makes it unlikely that a new component gets the address of a deleted one,
+    /// which clients may have cached.
     /// </summary>
     public int? FindFree(string key)
     {

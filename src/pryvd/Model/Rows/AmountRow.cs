@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Serializes rows that consist of a name and a number. Used by the tables 'graces' (keyed by node id), 'user_counts' (keyed by
-/// instance), 'backups' (time of the last backup, keyed by the backed-up object) and 'addresses' (keyed by their owner).
+/// Serializes rows that consist of a name and a number. These tables use it: 'graces' (extra failover delay per node),
+/// 'user_counts' (users per instance), 'backups' (last backup time per item) and 'addresses' (private network address per owner).
 /// </summary>
 public static class AmountRow
 {

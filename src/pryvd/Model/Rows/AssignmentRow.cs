@@ -2,7 +2,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table assignments, keyed by instance. The spec is referenced by its version to keep the row small.</summary>
+/// <summary>
+/// Serializes a row of the 'assignments' table, keyed by instance. The row stores only the spec's version number, to stay small.
+/// </summary>
 public static class AssignmentRow
 {
     public static byte[] Write(Assignment item) => Fields(item).Number("changed", item.Changed.Value).End();
@@ -55,7 +57,7 @@ public static class AssignmentRow
             Changed = row.Index("changed"),
         });
 
-    // The field is omitted if the list is empty.
+    // Writes the list of past scheduled runs. The field is omitted if the list is empty.
     private static CanonicalJson Runs(this CanonicalJson json, IReadOnlyList<PastRun> runs) =>
         runs.Count == 0
             ? json

@@ -44,7 +44,7 @@ public sealed class CanonicalJson
 
     public CanonicalJson Flag(string name, bool value) => Json(name, value ? "true" : "false");
 
-    /// <summary>Starts a nested object, which gets all fields until <see cref="EndObject"/>.</summary>
+    /// <summary>Starts a nested object. All fields written until <see cref="EndObject"/> go into that object.</summary>
     public CanonicalJson BeginObject(string name)
     {
         Name(name);

@@ -3,7 +3,7 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The single row of table cluster.</summary>
+/// <summary>Serializes the single row of the 'cluster' table.</summary>
 public static class ClusterRow
 {
     public const string Key = "cluster";

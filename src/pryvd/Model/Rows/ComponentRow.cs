@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table components, keyed by component name.</summary>
+/// <summary>Serializes a row of the 'components' table, keyed by component name.</summary>
 public static class ComponentRow
 {
     public static byte[] Write(Component component) => Fields(component).Number("changed", component.Changed.Value).End();
@@ -39,7 +39,7 @@ public static class ComponentRow
             .Flag("stopped", component.Stopped)
             .Flag("deleting", component.Deleting);
 
-        // Fields with default values are omitted, so that the row matches those of earlier versions.
+        // Omit fields with default values, so that the row is identical to the one that earlier pryvd versions write.
         return (component.Update == UpdateState.None ? json : json.Object("update", WriteUpdate(component.Update)))
             .OptionalNumber("restart", component.RestartFrom)
             .OptionalNumber("released", component.Released)

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table component_versions, with the same key as <see cref="SpecRow"/>.</summary>
+/// <summary>Serializes a row of the 'component_versions' table, with the same key as <see cref="SpecRow"/>.</summary>
 public static class ComponentVersionRow
 {
     public static byte[] Write(ComponentVersion item) =>

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table deleted_components, keyed by component name.</summary>
+/// <summary>Serializes a row of the 'deleted_components' table, keyed by component name.</summary>
 public static class DeletedComponentRow
 {
     public static byte[] Write(DeletedComponent item) =>

@@ -3,7 +3,8 @@ using Pryv.Consensus;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// A row of table events, keyed by the sortable form of the event's position. The position is stored only in the key.
+/// Serializes a row of the 'events' table, keyed by the sortable form of the event's position. The position is stored only in the
+/// key.
 /// </summary>
 public static class EventRow
 {
@@ -12,8 +13,8 @@ public static class EventRow
         WriteHeader(item, scratch).Text("subject", item.Subject).Json("old", item.OldValue).Json("new", item.NewValue).Close();
 
     /// <summary>
-    /// Writes an event that created a new version of a variable. The row stores only the variable's history key; the name and
-    /// values are read from the history.
+    /// Serializes the event for a new version of a variable. The row stores only the key of that version in the variable history
+    /// table. The variable's name and values are read from that table.
     /// </summary>
     /// <param name="history">The history key of the new version.</param>
     public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) =>

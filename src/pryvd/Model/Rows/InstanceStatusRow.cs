@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table instance_statuses, keyed by instance.</summary>
+/// <summary>Serializes a row of the 'instance_statuses' table, keyed by instance.</summary>
 public static class InstanceStatusRow
 {
     public static byte[] Write(InstanceStatus item) =>

@@ -4,7 +4,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table jobs, keyed by the zero-padded job number.</summary>
+/// <summary>Serializes a row of the 'jobs' table, keyed by the zero-padded job number.</summary>
 public static class JobRow
 {
     public static string Key(long id) => id.ToString("D10", CultureInfo.InvariantCulture);

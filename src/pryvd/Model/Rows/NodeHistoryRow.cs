@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table node_history, keyed by <c>NODE_ID:NUMBER</c>.</summary>
+/// <summary>Serializes a row of the 'node_history' table, keyed by <c>NODE_ID:NUMBER</c>.</summary>
 public static class NodeHistoryRow
 {
     public static string Key(NodeId node, long number) =>

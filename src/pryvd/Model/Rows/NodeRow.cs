@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table nodes, keyed by node id.</summary>
+/// <summary>Serializes a row of the 'nodes' table, keyed by node id.</summary>
 public static class NodeRow
 {
     public static byte[] Write(Node node) =>

@@ -2,12 +2,12 @@ using System.Text;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The rows that one command changes, as the bytes that are written and hashed.</summary>
+/// <summary>The table rows that one command changes, in the serialized form that is written to disk and hashed.</summary>
 public sealed class RowChanges
 {
     private readonly List<RowChange> _changes = [];
 
-    /// <summary>A reusable writer for row values. Put copies the bytes from it.</summary>
+    /// <summary>A reusable JSON writer for row values. It is safe to reuse because the Put method copies its bytes.</summary>
     public CanonicalJson Scratch { get; } = new();
 
     public int Count => _changes.Count;
@@ -30,7 +30,7 @@ public sealed class RowChanges
 /// <param name="Key">The key in UTF-8.</param>
 /// <param name="Value">Canonical JSON, or empty to delete the row.</param>
 /// <param name="IsNew">True if no row has this key, so the store need not look up an old value.</param>
-/// <param name="StoredEvent">For a row of table events, the event that it holds.</param>
+/// <param name="StoredEvent">For a row of the 'events' table, the event that the row contains.</param>
 public readonly record struct RowChange(Table Table, byte[] Key, byte[] Value, bool IsNew, Event? StoredEvent = null)
 {
     public bool IsDeleted => Value.Length == 0;

@@ -100,5 +100,5 @@ public readonly struct RowReader
     }
 }
 
-/// <summary>Thrown when a stored row has contents that this code never writes.</summary>
+/// <summary>Thrown when a stored row is corrupt, meaning that pryvd could not have written its contents.</summary>
 public sealed class RowDamageException(string message) : Exception(message);

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table specs: an older spec of a component that some assignment still uses.</summary>
+/// <summary>Serializes a row of the 'specs' table, which stores older component specs that assignments still use.</summary>
 public static class SpecRow
 {
     public static string Key(string component, long version) =>

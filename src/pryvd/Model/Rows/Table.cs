@@ -2,7 +2,7 @@ namespace Pryvd.Model.Rows;
 
 /// <summary>A replicated table. Every row has a text key and a JSON value.</summary>
 /// <param name="number">The table's index in <see cref="Tables.All"/>.</param>
-/// <param name="name">The name used on disk and in the digest.</param>
+/// <param name="name">The table name, as used on disk and in the hash of the replicated state.</param>
 public class Table(int number, string name)
 {
     public int Number => number;

@@ -214,7 +214,7 @@ public static class Tables
         (state, incident) => state with { Incidents = state.Incidents.Remove(incident.Id) }
     );
 
-    /// <summary>All tables, in the order in which they are written and are created in a new database.</summary>
+    /// <summary>All tables, in the order in which they are written. A new database creates them in the same order.</summary>
     public static IReadOnlyList<Table> All => Registered;
 
     private static Table OnDisk(string name) => Add(new Table(Registered.Count, name));

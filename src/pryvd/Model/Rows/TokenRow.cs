@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table tokens, keyed by token id.</summary>
+/// <summary>Serializes a row of the 'tokens' table, keyed by token id.</summary>
 public static class TokenRow
 {
     public static byte[] Write(Token token) =>

@@ -2,7 +2,7 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table user_replicas, keyed by <c>COMPONENT/KEY/ORDINAL</c>.</summary>
+/// <summary>Serializes a row of the 'user_replicas' table, keyed by <c>COMPONENT/KEY/ORDINAL</c>.</summary>
 public static class UserReplicaRow
 {
     public static byte[] Write(UserReplica replica) =>

@@ -3,7 +3,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// A row of table users, keyed by <c>COMPONENT/KEY</c>. There are many rows, so the name is omitted if it equals the key.
+/// Serializes a row of the 'users' table, keyed by <c>COMPONENT/KEY</c>. To save space, the user's name is omitted if it equals
+/// the key.
 /// </summary>
 public static class UserRow
 {

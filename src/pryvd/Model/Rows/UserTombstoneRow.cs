@@ -6,8 +6,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Serializes a row of the 'former_users' table. The key <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts an instance's tombstones
-/// in order of removal. One summary row replaces all pruned tombstones and sorts last, with the key <c>COMPONENT/ORDINAL/~</c>.
+/// Serializes a row of the 'former_users' table, which stores a tombstone for each user removed from an instance. The key
+/// <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts an instance's tombstones in order of removal. Pruned tombstones are replaced by
+/// one summary row with the key <c>COMPONENT/ORDINAL/~</c>, which sorts last.
 /// </summary>
 public static class UserTombstoneRow
 {

@@ -1,8 +1,9 @@
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// A row of table vars, keyed by <c>SCOPE:KEY</c>. The same bytes are stored in var_history, keyed by <c>VERSION:SCOPE:KEY</c>.
-/// The variable's name is only in the key, and the fields for secret and deleted variables are omitted unless they apply.
+/// Serializes a row of the 'vars' table, keyed by <c>SCOPE:KEY</c>. The same bytes are stored in the 'var_history' table, keyed
+/// by <c>VERSION:SCOPE:KEY</c>. The variable's name is stored only in the key. The fields for secret and deleted variables are
+/// omitted unless they apply.
 /// </summary>
 public static class VarRow
 {
@@ -11,8 +12,8 @@ public static class VarRow
         RowKey.Write(buffer, $"{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>
-    /// Formats the key of a variable history row. The version comes first, so that recent rows are close together in the index.
-    /// With the name first, each change wrote a separate index page, and those pages made up a quarter of all writes.
+    /// Formats the key of a variable history row. The version comes first, so that recent rows are close together in the database
+    /// index. When the name came first, each change wrote a separate index page, which caused a quarter of all disk writes.
     /// </summary>
     public static ReadOnlySpan<char> HistoryKey(VarName name, long version, Span<char> buffer) =>
         RowKey.Write(buffer, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");

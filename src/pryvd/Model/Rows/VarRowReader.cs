@@ -6,8 +6,8 @@ using Pryv.Consensus;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Reads many rows of table vars quickly, field by field in the order that <see cref="VarRow"/> writes. Building a JSON document
-/// for each row would dominate startup time. Repeated scopes and actors are shared.
+/// Reads many rows of the 'vars' table quickly, because building a JSON document for each row would dominate startup time. Fields
+/// are read in the order in which <see cref="VarRow"/> writes them. Rows with the same scope or actor share one object for it.
 /// </summary>
 public sealed class VarRowReader
 {

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Schema;
 
-/// <summary>The fields of the key <c>clone</c>.</summary>
+/// <summary>The file and storage format of the <c>clone</c> section of a component.</summary>
 internal static class CloneCodec
 {
     private static readonly FieldCodec<int> Port = Codecs.Number(1, SpecLimits.MaxPort);

@@ -23,7 +23,8 @@ internal static class Codecs
     };
 
     /// <summary>
-    /// The codec for the 'rollback' key. Only a boolean is stored, which records whether any rollback is enabled.
+    /// The codec for the 'rollback' key, which accepts a boolean or 'data'. This field stores only whether rollback is enabled at
+    /// all.
     /// </summary>
     public static readonly FieldCodec<RollbackScope> Rollback = new ScalarCodec<RollbackScope>(
         new EitherSchema(new BooleanSchema(), new KeywordSchema(["data"])),

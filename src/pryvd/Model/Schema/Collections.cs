@@ -55,7 +55,7 @@ internal class ListCodec<T>(RecordCodec<T> item, string description) : FieldCode
 /// <param name="schema">The schema of the whole map.</param>
 internal sealed class MapCodec<T>(FieldCodec<T> value, ValueSchema schema) : FieldCodec<IReadOnlyDictionary<string, T>>
 {
-    /// <summary>For a map with a fixed set of names, the names that each release knows.</summary>
+    /// <summary>For a map with a fixed set of allowed names: the names that each pryvd release supports.</summary>
     public ValuesByRelease? Known { get; init; }
 
     public override ValueSchema Schema => schema;
@@ -140,7 +140,9 @@ internal sealed class OptionalCodec<T>(RecordCodec<T> codec) : FieldCodec<T?>
         stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest);
 }
 
-/// <summary>The codec for a list of records that a file writes as a map keyed by their names.</summary>
+/// <summary>
+/// The codec for a list of named records. In a component file, the list is written as a map from name to record.
+/// </summary>
 internal sealed class NamedListCodec<T>(
     RecordCodec<T> item,
     ValueSchema schema,

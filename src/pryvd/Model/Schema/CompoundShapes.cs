@@ -33,7 +33,7 @@ internal sealed record MapSchema(ValueSchema Value, string Meaning) : ValueSchem
 internal sealed record SchemaKey(string Name, ValueSchema Schema, string Description, bool IsRequired = false);
 
 /// <summary>An object with a fixed set of keys, each with its own schema.</summary>
-/// <param name="OneOf">Exactly one of these keys must be present. Empty if none is required.</param>
+/// <param name="OneOf">The object must have exactly one of these keys. An empty list means no such requirement.</param>
 /// <param name="AtMostOneOf">At most one of these keys may be present.</param>
 internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf)
     : ValueSchema
@@ -58,7 +58,7 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
 
     private IEnumerable<string> Names => Keys.Select(key => key.Name);
 
-    /// <summary>At least one of these keys must be present. Empty if none is required.</summary>
+    /// <summary>The object must have at least one of these keys. An empty list means no such requirement.</summary>
     public IReadOnlyList<string> AnyOf { get; init; } = [];
 
     public override string Expected => $"a mapping with keys ({string.Join(", ", Keys.Select(key => key.Name))})";
@@ -152,7 +152,9 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
     }
 
     /// <summary>Reports required keys that are missing.</summary>
-    /// <param name="meant">Keys that are present but misspelled, and so are not reported again.</param>
+    /// <param name="meant">
+    /// The keys that appear with a spelling mistake. They already have an error and are not also reported as missing.
+    /// </param>
     private IEnumerable<SchemaError> CheckRequiredKeys(YamlMap map, HashSet<string> meant) =>
         Keys.Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))
             .Select(key => new SchemaError(map.At, $"'{key.Name}' is missing: {key.Description}"));

@@ -18,7 +18,7 @@ internal enum KeyScope
 /// <summary>One field of a record: a key in component files, a stored value, or both.</summary>
 internal sealed class Field<T>
 {
-    /// <summary>Used instead of a default to mark a required key.</summary>
+    /// <summary>A marker that is passed in place of a default description to make a key required.</summary>
     public const string Required = "required";
 
     /// <summary>The field's key in component files, or null if the field is set through other keys.</summary>

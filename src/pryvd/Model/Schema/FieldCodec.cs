@@ -47,7 +47,7 @@ internal sealed class ScalarCodec<T>(
     /// <summary>If true, the value is always written without quotes.</summary>
     public bool IsPlain { get; init; }
 
-    /// <summary>For a choice among keywords, the values that each release knows.</summary>
+    /// <summary>For a keyword value: the keywords that each pryvd release supports.</summary>
     public ValuesByRelease? Known { get; init; }
 
     public override ValueSchema Schema => schema;
@@ -67,10 +67,10 @@ internal sealed class ScalarCodec<T>(
 /// <summary>
 /// Allowed values, grouped by the release that introduced them. A value that is not listed needs the newest release.
 /// </summary>
-/// <param name="first">Since 0.1.</param>
-/// <param name="second">Since 0.2.</param>
-/// <param name="third">Since 0.3.</param>
-/// <param name="fourth">Since 0.4.</param>
+/// <param name="first">The values supported since version 0.1.</param>
+/// <param name="second">The values added in version 0.2.</param>
+/// <param name="third">The values added in version 0.3.</param>
+/// <param name="fourth">The values added in version 0.4.</param>
 internal sealed class ValuesByRelease(string first, string second = "", string third = "", string fourth = "")
 {
     private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' '), fourth.Split(' ')];

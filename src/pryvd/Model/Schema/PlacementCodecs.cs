@@ -151,8 +151,8 @@ internal static class PlacementCodecs
                 since: 2
             )
             .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
-            // Host patterns are stored with a flag, so that they are never sent to older nodes, which would treat them as literal
-            // host names.
+            // Store a flag for routes with a host pattern. The flag keeps these routes from being sent to older nodes, which
+            // would treat the pattern as a literal host name.
             .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3)
             .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }),
         new MapSchema(Route, "a map of host names to port names"),

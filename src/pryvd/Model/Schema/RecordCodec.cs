@@ -7,7 +7,7 @@ namespace Pryvd.Model.Schema;
 /// The codec for a record: a mapping in a file, and a JSON object in storage. Fields are stored in the order in which they are
 /// added, so a new field must be added last.
 /// </summary>
-/// <param name="empty">The record that an empty mapping stands for.</param>
+/// <param name="empty">The record to use for an empty YAML mapping.</param>
 internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
 {
     private readonly List<Field<T>> _fields = [];
@@ -41,7 +41,7 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
         }
     }
 
-    /// <summary>Adds a field that has a key in files and is stored.</summary>
+    /// <summary>Adds a field that has a key in component files and is also stored in the cluster state.</summary>
     /// <param name="name">The key.</param>
     /// <param name="codec">The codec for the value.</param>
     /// <param name="get">Reads the value from the record.</param>
@@ -50,8 +50,10 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     /// <param name="defaultDescription">Describes the default. If null, the default value itself is shown.</param>
     /// <param name="stored">The name in storage, if it differs from the key.</param>
     /// <param name="always">The release since which the field is stored in every record.</param>
-    /// <param name="since">The release since which the field is stored when it is not the default. If neither release is given,
-    /// the upcoming one is assumed.</param>
+    /// <param name="since">
+    /// The release since which the field is stored when it differs from the default. If no release is given here or in the
+    /// parameter 'always', the upcoming release is assumed.
+    /// </param>
     /// <param name="isHotReloadable">True if the field can change without a restart. Any other change restarts instances.</param>
     /// <param name="scope">The sections of a file in which the key is allowed.</param>
     public RecordCodec<T> Add<TValue>(
@@ -88,7 +90,7 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
             .AddStored(stored ?? name, codec, get, set, always, since, isHotReloadable);
     }
 
-    /// <summary>Adds a file key whose value is stored in other fields.</summary>
+    /// <summary>Adds a component file key that has no stored field of its own. Its value is stored in other fields.</summary>
     public RecordCodec<T> AddKey(
         string name,
         ValueSchema schema,

@@ -3,10 +3,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// The table of all fields of a component. Each row defines how a field is written in a file, what it means, how it is stored,
-/// which release introduced it, and whether changing it restarts instances. File parsing, the JSON Schema, the manual, the stored
-/// state and the check for older nodes are all derived from it. <see cref="SpecRules"/> has the detailed validation. Add new rows
-/// last, because fields are stored in this order.
+/// The table of all fields of a component. Each row defines a field's syntax, meaning and storage format, the release that
+/// introduced it, and whether changing it restarts instances. File parsing, the JSON Schema, the manual, the stored state and the
+/// compatibility check for older nodes are all derived from this table. <see cref="SpecRules"/> has the detailed validation. Add
+/// new rows last, because fields are stored in this order.
 /// </summary>
 internal static class SpecFields
 {

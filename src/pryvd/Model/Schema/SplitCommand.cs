@@ -3,11 +3,11 @@ using System.Text;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// Splits a command string into arguments, as compose does. Quoting is the only supported shell syntax. Everything from the first
-/// shell operator on is left out.
+/// Splits a command string into arguments, as compose does. Quoting is the only supported shell syntax. Splitting stops at the
+/// first shell operator.
 /// </summary>
 /// <param name="Arguments">The executable and its arguments.</param>
-/// <param name="Remainder">The text from the operator on, or empty.</param>
+/// <param name="Remainder">The first shell operator and all text after it, or empty if there is no operator.</param>
 internal sealed record SplitCommand(IReadOnlyList<string> Arguments, string Remainder)
 {
     private const string Operators = ";&|<>";

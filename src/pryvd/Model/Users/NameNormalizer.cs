@@ -4,8 +4,8 @@ using System.Text;
 namespace Pryvd.Model.Users;
 
 /// <summary>
-/// Normalizes names that can be typed in several ways to lower case and Unicode form NFC. The framework provides NFC only with
-/// ICU, which nodes do not otherwise need.
+/// Converts names to lower case and Unicode form NFC, so that different ways of typing a name compare equal. .NET's own NFC
+/// support is not used because it requires the ICU library, which nodes do not otherwise need.
 /// </summary>
 internal static class NameNormalizer
 {
@@ -53,7 +53,10 @@ internal static class NameNormalizer
         return Compose(decomposed);
     }
 
-    /// <summary>Returns true for a visible lower-case or caseless letter, mark or digit in its normal form.</summary>
+    /// <summary>
+    /// Returns true if the character is allowed in a name. It must be a visible letter, combining mark or digit in normalized
+    /// form, and must not be upper case.
+    /// </summary>
     public static bool IsAllowed(Rune rune)
     {
         if (rune.IsAscii)
@@ -61,7 +64,8 @@ internal static class NameNormalizer
             return Rune.IsDigit(rune) || rune.Value is >= 'a' and <= 'z';
         }
 
-        // Outside the basic plane only CJK ideographs are allowed, except the compatibility forms at the end of plane 2.
+        // Outside the Basic Multilingual Plane, only CJK ideographs are allowed. The compatibility ideographs at the end of plane
+        // 2 are excluded.
         return rune.IsBmp
             ? Rune.GetUnicodeCategory(rune)
                 is UnicodeCategory.LowercaseLetter

@@ -66,7 +66,9 @@ internal static class UnicodeTables
         + "\u30d9\u30d8\u3099\u30da\u30d8\u309a\u30dc\u30db\u3099\u30dd\u30db\u309a\u30f4\u30a6\u3099\u30f7\u30ef\u3099\u30f8\u30f0\u3099\u30f9\u30f1\u3099\u30fa\u30f2\u3099"
         + "\u30fe\u30fd\u3099";
 
-    /// <summary>Triples of a letter and its decomposition, for letters whose normal form is the decomposed one.</summary>
+    /// <summary>
+    /// The letters that normalization leaves decomposed. Each triple holds a letter and the two characters of its decomposition.
+    /// </summary>
     public const string Split =
         "\u0344\u0308\u0301\u0958\u0915\u093c\u0959\u0916\u093c\u095a\u0917\u093c\u095b\u091c\u093c\u095c\u0921\u093c\u095d\u0922\u093c\u095e\u092b\u093c\u095f\u092f\u093c"
         + "\u09dc\u09a1\u09bc\u09dd\u09a2\u09bc\u09df\u09af\u09bc\u0a33\u0a32\u0a3c\u0a36\u0a38\u0a3c\u0a59\u0a16\u0a3c\u0a5a\u0a17\u0a3c\u0a5b\u0a1c\u0a3c\u0a5e\u0a2b\u0a3c"

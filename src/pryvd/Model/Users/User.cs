@@ -10,7 +10,7 @@ namespace Pryvd.Model.Users;
 /// </summary>
 /// <param name="Key">The key of the <see cref="UserName"/>.</param>
 /// <param name="Name">The text of the user's name.</param>
-/// <param name="Home">Ordinal of the instance.</param>
+/// <param name="Home">The number of the instance that stores the user's data.</param>
 /// <param name="Changed">Index of the command that last changed the record.</param>
 public sealed record User(string Component, string Key, string Name, int Home, LogIndex Changed)
 {
@@ -23,8 +23,8 @@ public sealed record User(string Component, string Key, string Name, int Home, L
     public string CreatedAt => StoredCreatedAt ?? UserTombstoneRow.Position(Epoch.First, Changed);
 
     /// <summary>
-    /// The stored value of <see cref="CreatedAt"/>, or null if the user was created at log index <see cref="Changed"/> in the
-    /// first epoch.
+    /// The stored value of <see cref="CreatedAt"/>. Null means that the user was created in the cluster's first epoch, at the log
+    /// index <see cref="Changed"/>.
     /// </summary>
     public string? StoredCreatedAt { get; init; }
 }

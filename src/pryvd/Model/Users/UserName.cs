@@ -3,14 +3,14 @@ using System.Text;
 namespace Pryvd.Model.Users;
 
 /// <summary>
-/// The name of a user: an e-mail address, or letters and digits of any language. Names are normalized, and names that look alike
-/// are the same name, so that one user cannot impersonate another.
+/// The name of a user: an e-mail address, or letters and digits of any language. Names are normalized. Names that look alike
+/// count as the same name, so that one user cannot impersonate another.
 /// </summary>
 /// <param name="Text">The name as shown to operators and passed to hooks.</param>
 /// <param name="Key">The lookup key.</param>
 public sealed record UserName(string Text, string Key)
 {
-    /// <summary>In UTF-8 bytes. This is the maximum length of an e-mail address.</summary>
+    /// <summary>Maximum length of a user name in UTF-8 bytes, which equals the maximum length of an e-mail address.</summary>
     public const int MaxBytes = 254;
 
     /// <summary>The punctuation allowed in a user name. None of these characters enables path traversal.</summary>
@@ -32,7 +32,10 @@ public sealed record UserName(string Text, string Key)
         return error.Length == 0 ? new UserName(normalized, Skeleton(normalized)) : null;
     }
 
-    /// <summary>Returns the lookup key of a name. Prefixes are preserved, so the key can be used for prefix searches.</summary>
+    /// <summary>
+    /// Returns the lookup key of a name. The key of a name's prefix is a prefix of the name's key, so keys can be used for prefix
+    /// searches.
+    /// </summary>
     public static string KeyOf(string text) => Skeleton(NameNormalizer.Normalize(text));
 
     /// <summary>

@@ -10,8 +10,10 @@ namespace Pryvd.Model.Users;
 /// <param name="Name">The user's name, which is passed to the hook.</param>
 /// <param name="RemovedAt">Log position of the removal, in a form that sorts as text.</param>
 /// <param name="TimeMs">Cluster time of the removal.</param>
-/// <param name="IsDeletionPending">Whether the user's data still existed after the removal, because the instance was not running
-/// or stored a read replica.</param>
+/// <param name="IsDeletionPending">
+/// Whether the instance still had the user's data after the removal. This happens if the instance was not running or stored a
+/// read replica.
+/// </param>
 public sealed record UserTombstone(
     InstanceId Instance,
     string Key,
@@ -21,7 +23,7 @@ public sealed record UserTombstone(
     bool IsDeletionPending
 )
 {
-    /// <summary>Creates the placeholder for all users of an instance whose tombstones have been pruned.</summary>
+    /// <summary>Creates the summary tombstone that replaces all pruned tombstones of an instance.</summary>
     public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) =>
         new(instance, "", "people whom the cluster does not remember any more", removedAt, beforeMs, IsDeletionPending: true);
 

@@ -86,7 +86,7 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested)
         {
-            // Any failure of a server or library leads to a retry.
+            // Report any server or library error as a failed delivery, which is retried later.
             return new DeliveryResult(
                 false,
                 DeliveryResult.DescribeFailure(

@@ -27,7 +27,7 @@ internal static class WebhookRequests
 
     private const string AlertsPath = "/api/v2/alerts";
 
-    /// <summary>Alertmanager treats an alert as resolved unless it is sent again within this time.</summary>
+    /// <summary>Alertmanager treats an alert as resolved unless the alert is sent again within this time.</summary>
     private static readonly TimeSpan AlertTtl = TimeSpan.FromMinutes(5);
 
     public static HttpRequestMessage Create(ReceiverSetting setting, Notification notification) =>
@@ -81,7 +81,7 @@ internal static class WebhookRequests
 
     private static JsonObject ToAlert(string cluster, Notice notice, DateTimeOffset now)
     {
-        // Without a start time, Alertmanager uses the end time.
+        // Always send a start time. If it is missing, Alertmanager uses the alert's end time as the start time.
         var nowMs = now.ToUnixTimeMilliseconds();
         var start = DateTimeOffset.FromUnixTimeMilliseconds(notice.SinceMs > 0 ? Math.Min(notice.SinceMs, nowMs) : nowMs);
         return new JsonObject
@@ -214,7 +214,9 @@ internal static class WebhookRequests
             ),
         };
 
-    /// <summary>Slack treats these three characters as markup, which could for example mention a whole channel.</summary>
+    /// <summary>
+    /// Escapes the three characters that Slack treats as markup. Unescaped text could, for example, notify a whole channel.
+    /// </summary>
     private static string EscapeForSlack(string text) =>
         text.Replace("&", "&amp;", StringComparison.Ordinal)
             .Replace("<", "&lt;", StringComparison.Ordinal)

@@ -8,8 +8,8 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Backs up instances, users and the cluster state, one item at a time, each on the node that stores it. An item is locked only
-/// while it is being backed up, and items locked by other jobs are postponed. If an item fails, the job continues, then ends as
-/// failed and lists the failed items.
+/// while it is being backed up, and items locked by other jobs are postponed. If an item fails, the job continues with the rest.
+/// It then ends as failed and lists the failed items.
 /// </summary>
 public static class BackupJob
 {
@@ -25,8 +25,8 @@ public static class BackupJob
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
 
     /// <summary>
-    /// One result character for each finished item. Unlike the texts in <see cref="Failures"/> and <see cref="Inconsistent"/>,
-    /// this field is never truncated.
+    /// One character per finished item, which encodes the item's result. Unlike the texts in <see cref="Failures"/> and
+    /// <see cref="Inconsistent"/>, this field is never truncated.
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
@@ -48,7 +48,7 @@ public static class BackupJob
     /// <summary>How long to wait when other jobs have locked all items that remain to be backed up.</summary>
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>Added to the time that an instance is allowed for stopping.</summary>
+    /// <summary>Extra time that the backup waits for a stopping instance, beyond the instance's own stop timeout.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(15);
 
     public static readonly JobKind Kind = new(Name, [new("save", Save, WorkStep.End), new("tidy", Prune, WorkStep.End)]);
@@ -68,8 +68,8 @@ public static class BackupJob
     }
 
     /// <summary>
-    /// Returns the names of all items in a full backup: the cluster state, and every instance that has data and is not excluded
-    /// by its component file. A replicated instance is named by its first replica.
+    /// Returns the names of all items in a full backup. These are the cluster state and every instance that has data, unless its
+    /// component file excludes it. A replicated instance is listed under the id of its first replica.
     /// </summary>
     public static IEnumerable<string> Everything(ClusterState state) =>
         state
@@ -191,7 +191,10 @@ public static class BackupJob
         return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which has {DisplayName(name)}");
     }
 
-    /// <summary>Checks data residency. The location of a repository is known only if it is a folder on a node.</summary>
+    /// <summary>
+    /// Checks that the backup repository satisfies the component's data residency restriction ('stays_in'). The repository's
+    /// location is known only if it is a folder on a node.
+    /// </summary>
     /// <returns>Why the data must not go to the repository, or null if it may.</returns>
     private static string? ResidencyViolation(ClusterState state, string name, NodeId home)
     {
@@ -219,8 +222,9 @@ public static class BackupJob
         && input.Waited < TimeSpan.FromMilliseconds(assignment.Spec.MaxStopMs) + StopMargin;
 
     /// <summary>
-    /// Checks the progress of the current item's backup. The job fails if the epoch has changed: a cluster restored from a backup
-    /// still contains the job that created the backup, and must not continue that job.
+    /// Checks the progress of the current item's backup. The job fails if the cluster's epoch has changed, which means that the
+    /// cluster was restored from a backup. The restored state still contains the job that created that backup, and the job must
+    /// not continue.
     /// </summary>
     private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
         !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal)

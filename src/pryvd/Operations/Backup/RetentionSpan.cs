@@ -5,7 +5,9 @@ namespace Pryvd.Operations;
 /// <summary>Computes the maximum age that any copy of the data can reach under the backup retention policy.</summary>
 public static class RetentionSpan
 {
-    /// <summary>Number of days after the last backup during which a node may still return with an old disk.</summary>
+    /// <summary>
+    /// Days added to the backup retention period, because a node may come back with old data on its disk for this long.
+    /// </summary>
     private const int DaysOfDisks = 183;
 
     /// <summary>

@@ -3,7 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations;
 
-/// <summary>Records in <see cref="ClusterState.Backups"/> when a backup of an instance was last fetched and checked.</summary>
+/// <summary>
+/// Tracks when a backup of each instance was last downloaded and verified. The times are stored in
+/// <see cref="ClusterState.Backups"/>.
+/// </summary>
 public static class TestedRestores
 {
     public static string KeyOf(InstanceId instance) => $"tested/{instance.First}";

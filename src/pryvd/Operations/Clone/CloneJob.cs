@@ -5,12 +5,15 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Fills the instances of a new clone with data, one after the other, and waits until they are healthy. The planner places the
-/// instances stopped and starts each when its data has arrived. If the data cannot be copied, the clone is deleted.
+/// Copies data into the instances of a newly cloned component, one at a time, and waits until they are healthy. The planner first
+/// places the instances in the stopped state, and starts each one when its data has arrived. If the data cannot be copied, the
+/// clone is deleted.
 /// </summary>
 public static class CloneJob
 {
-    /// <summary>The source that stands for the current data of the original instance.</summary>
+    /// <summary>
+    /// The source value that selects the original instance's current data, rather than a backup or a retained copy.
+    /// </summary>
     public const string Live = "live";
 
     private const string SnapshotStep = "snapshot";
@@ -18,13 +21,15 @@ public static class CloneJob
     /// <summary>The name of the clone.</summary>
     internal static readonly JobField<string> CloneName = JobField.Text("clone");
 
-    /// <summary>For each instance: <see cref="Live"/>, a <see cref="CopySource"/> or the id of a backup.</summary>
+    /// <summary>
+    /// The data source for each instance of the clone: <see cref="Live"/>, a <see cref="CopySource"/> or the id of a backup.
+    /// </summary>
     private static readonly JobField<IReadOnlyList<string>> Sources = JobField.List("sources");
 
-    /// <summary>The number of instances that have their data.</summary>
+    /// <summary>The number of the clone's instances whose data has been copied so far.</summary>
     private static readonly JobField<long> Filled = JobField.Integer("filled");
 
-    /// <summary>The copy or backup from which the current instance is filled.</summary>
+    /// <summary>The data copy or backup that is being copied into the clone's current instance.</summary>
     private static readonly JobField<string> Source = JobField.Text("copy");
 
     /// <summary>A notice for the operator about the copied data.</summary>
@@ -33,10 +38,12 @@ public static class CloneJob
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DeletionTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a node may retry a start that failed before the failure counts.</summary>
+    /// <summary>How long a node may keep retrying a failed start before the job treats the start as failed.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>The steps that create the clone. A rehearsal begins with them, too.</summary>
+    /// <summary>
+    /// The job steps that create the clone and copy its data. A rehearsal (a trial update on a clone) starts with the same steps.
+    /// </summary>
     internal static readonly IReadOnlyList<JobStep> CopySteps =
     [
         new("place", Place, Delete),
@@ -62,11 +69,16 @@ public static class CloneJob
         return new JobChange(filled, []) { CloneChange = new CloneChange(clone.Name, clone) { IsNew = true } };
     }
 
-    /// <summary>Returns the instance whose data a job fetches for an instance: the original if the job fills a clone.</summary>
+    /// <summary>
+    /// Returns the instance whose data the job must fetch. For a clone job, this is the matching instance of the original
+    /// component. For any other job, it is the given instance.
+    /// </summary>
     public static InstanceId OriginOf(Job job, InstanceId instance) =>
         job.Get(Job.CloneOf) is { Length: > 0 } original ? new InstanceId(original, instance.Ordinal) : instance;
 
-    /// <summary>Runs a step with the clone, or takes the job back if an operator has deleted the clone.</summary>
+    /// <summary>
+    /// Runs a job step on the cloned component. If an operator has deleted the clone, rolls the job back instead.
+    /// </summary>
     internal static StepResult WithClone(Job job, StepInput input, Func<Component, StepResult> step) =>
         FindClone(job, input) is { Deleting: false } clone
             ? step(clone)
@@ -76,7 +88,7 @@ public static class CloneJob
     internal static Assignment? FindUnready(StepInput input, Component clone) =>
         input.State.Running.Assignments.ForComponent(clone.Name).FirstOrDefault(assignment => !IsReady(input, clone, assignment));
 
-    /// <summary>Returns why the clone will not become healthy, or null while it still may.</summary>
+    /// <summary>Returns the reason why the clone cannot become healthy, or null if it may still become healthy.</summary>
     internal static string? FindStartFailure(StepInput input, Component clone)
     {
         var isLate = input.Waited.TotalMilliseconds > clone.Spec.EffectiveUpdatePolicy.DeadlineMs;
@@ -101,7 +113,10 @@ public static class CloneJob
         return null;
     }
 
-    /// <summary>Deletes the clone with its data. The nodes finish that by themselves if they are slow or down.</summary>
+    /// <summary>
+    /// Deletes the clone and its data. The step waits only for a limited time; nodes that are slow or down finish the deletion
+    /// later on their own.
+    /// </summary>
     internal static StepResult Delete(Job job, StepInput input)
     {
         if (FindClone(job, input) is not { } clone)
@@ -215,7 +230,10 @@ public static class CloneJob
             );
         });
 
-    /// <summary>A clone that does not become healthy is kept, because its data and its output are still useful.</summary>
+    /// <summary>
+    /// Waits for the clone to become healthy. A clone that fails to become healthy is not deleted, because its data and logs are
+    /// still useful.
+    /// </summary>
     private static StepResult Start(Job job, StepInput input) => WithClone(job, input, clone =>
         {
             if (FindUnready(input, clone) is null)
@@ -241,8 +259,11 @@ public static class CloneJob
                 : StepResult.RollBack($"{instance} no longer exists");
         });
 
-    /// <summary>Assigns work to a node and waits for it. Any failure takes the job back.</summary>
-    /// <param name="onDone">Receives the job without the work, and the node's result.</param>
+    /// <summary>Assigns a task to a node and waits for the result. If the task fails, the job is rolled back.</summary>
+    /// <param name="onDone">
+    /// Called when the task has succeeded. Its arguments are the job, with the finished task removed, and the result that the
+    /// node reported.
+    /// </param>
     private static StepResult Await(Job job, StepInput input, JobWork task, string activity, Func<Job, string, StepResult> onDone)
     {
         if (job.Work is not { } work)

@@ -7,12 +7,17 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations;
 
-/// <summary>Validates a request for a clone or a rehearsal, and converts it into a job.</summary>
-/// <param name="Current">The spec with which the data of the original is in use.</param>
-/// <param name="Next">For a rehearsal, the new spec of the original.</param>
+/// <summary>
+/// Validates a request to clone a component or to try an update on a clone (a rehearsal), and converts the request into a job.
+/// </summary>
+/// <param name="Current">The spec of the component version that currently uses the original's data.</param>
+/// <param name="Next">For a rehearsal (a trial update on a clone), the new spec to try. Otherwise null.</param>
 internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Current, ComponentSpec? Next)
 {
-    /// <summary>Leaves room in the job's record for its other values.</summary>
+    /// <summary>
+    /// Maximum length of the spec that is stored in the job. It is below the job's size limit, to leave room for the job's other
+    /// values.
+    /// </summary>
     private const int MaxSpecCharacters = Limits.JobCharacters - (16 << 10);
 
     private const int MaxIdLength = 64;
@@ -22,7 +27,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
     /// <summary>Why the clone cannot be isolated, or null if it can.</summary>
     public string? IsolationObstacle => Clones.FindIsolationObstacle(Current) ?? Clones.FindIsolationObstacle(Next ?? Current);
 
-    /// <param name="files">The specs in the request's files.</param>
+    /// <param name="files">The component specs parsed from the files in the request.</param>
     /// <exception cref="Grpc.Core.RpcException">The component cannot be cloned.</exception>
     public static CloneRequest Parse(ClusterState state, CreateCloneRequest request, IReadOnlyList<ComponentSpec> files)
     {
@@ -48,7 +53,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             throw Errors.Invalid($"The files do not contain the component {name}.");
         }
 
-        // During an update the data may still belong to the previous version.
+        // Use the spec assigned to the instance. During an update, the data may still belong to the component's previous version.
         var current = BackupJob.SourceAssignment(state, new InstanceId(component.Name, 0))?.Spec ?? component.Spec;
         return new CloneRequest(request, current with { Count = component.Spec.Count }, next);
     }

@@ -4,8 +4,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Tries an update on a clone. The clone first runs the current version, because a <c>release</c> hook runs alongside that
-/// version. The planner then updates the clone as it would update the original, and the job deletes the clone.
+/// Tests an update on a temporary clone of a component. The clone first runs the current version, because a <c>release</c> hook
+/// expects the old version to be running. The planner then updates the clone just as it would update the original. Finally, the
+/// job deletes the clone.
 /// </summary>
 public static class RehearsalJob
 {
@@ -15,14 +16,14 @@ public static class RehearsalJob
     private const string NameSuffix = "-rehearsal";
     private const string OutputStep = "output";
 
-    /// <summary>The spec of the clone with the new version, until it is applied.</summary>
+    /// <summary>The clone's spec for the version under test. It is stored in the job until it is applied.</summary>
     private static readonly JobField<string> NextSpec = JobField.Text("next_spec");
 
     private static readonly JobField<long> AppliedAtMs = JobField.Integer("applied_ms");
     private static readonly JobField<bool> KeepsClone = JobField.Flag("keep");
     private static readonly JobField<string> Failure = JobField.Text("why");
 
-    /// <summary>The instance whose output is shown.</summary>
+    /// <summary>The clone instance whose log lines are copied into the job's output.</summary>
     private static readonly JobField<InstanceId?> Shown = JobField.Instance("shown");
 
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(15);
@@ -35,7 +36,7 @@ public static class RehearsalJob
     public static string CloneNameOf(string component) =>
         component[..Math.Min(component.Length, SpecLimits.NameCharacters - NameSuffix.Length)] + NameSuffix;
 
-    /// <summary>Turns the change that creates a clone into the start of a rehearsal.</summary>
+    /// <summary>Converts a new clone job into a rehearsal job, which also tests an update on the clone.</summary>
     /// <param name="next">The spec of the clone with the new version.</param>
     public static JobChange Create(JobChange clone, ComponentSpec next, bool keepsClone) =>
         clone with
@@ -97,7 +98,8 @@ public static class RehearsalJob
             return halted.Detail;
         }
 
-        // The planner enforces the deadline of each instance. This limit ends an update that nothing monitors.
+        // The planner normally enforces a deadline for each instance. This overall timeout also ends an update that the planner
+        // does not monitor.
         var policy = clone.Spec.EffectiveUpdatePolicy;
         var releaseMs = clone.Spec.Hooks.GetValueOrDefault(HookNames.Release)?.TimeoutMs ?? 0;
         var limitMs = releaseMs + ((clone.Spec.Count + 1L) * (policy.DeadlineMs + policy.HealthyForMs));
@@ -105,7 +107,8 @@ public static class RehearsalJob
     }
 
     /// <summary>
-    /// Records the result. The output is that of the instance that failed, or else of the one that ran the hook.
+    /// Records the result of the trial update and chooses the instance whose logs are shown. This is the instance that failed or,
+    /// if none failed, the instance that ran the release hook.
     /// </summary>
     private static StepResult Conclude(Job job, StepInput input, Component clone, string failure)
     {
@@ -115,8 +118,8 @@ public static class RehearsalJob
     }
 
     /// <summary>
-    /// Has the node copy the last output into the job's output, which outlasts the clone. The work stays in the job's record, so
-    /// that a client that watches the job keeps reading from that node.
+    /// Asks the node to copy the clone's last log lines into the job's output, so that they remain after the clone is deleted.
+    /// The finished task is left in the job's record, so that a client watching the job keeps reading output from that node.
     /// </summary>
     private static StepResult CollectOutput(Job job, StepInput input)
     {

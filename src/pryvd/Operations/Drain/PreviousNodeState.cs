@@ -18,7 +18,7 @@ internal static class PreviousNodeState
             _ => node.Cordoned ? NodeActions.Cordon : NodeActions.Restore,
         };
 
-    /// <summary>Returns the changes that put the node back into the state it had before the job.</summary>
+    /// <summary>Returns the node actions that restore the state that the node had before the job.</summary>
     public static IReadOnlyList<JobNodeAction> Restore(Node node, string before)
     {
         if (before == Capture(node))

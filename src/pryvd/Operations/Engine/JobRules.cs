@@ -5,11 +5,11 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Advances jobs from step to step. Every action of a job is a change to its record, so any leader can make the next change.
+/// Advances jobs from step to step. A job keeps all of its progress in its replicated record, so a new leader can continue it.
 /// </summary>
 public static class JobRules
 {
-    /// <summary>Set when an operator approves. The step that asked for approval removes it.</summary>
+    /// <summary>A flag that is set when an operator approves the job. The step that asked for approval clears the flag.</summary>
     public static readonly JobField<bool> Approved = JobField.Flag("approved");
 
     /// <summary>Set when an operator resumes a halted job, so that the failed step is retried.</summary>
@@ -47,7 +47,8 @@ public static class JobRules
     {
         if (job.State == JobState.Halted && IsLost(job, input))
         {
-            // The instance's node was removed, so ending the job is the only option and needs no operator approval.
+            // The instance's node was removed from the cluster. The job can only end, so it does not wait for an operator's
+            // approval.
             return Next(Approve(job), input) is { Job.IsOpen: false } end ? end : null;
         }
 
@@ -238,8 +239,8 @@ public static class JobRules
         };
 
     /// <summary>
-    /// Returns a change for a waiting job only if the step changed the job's record, its message, or any nodes, instances or
-    /// users. Otherwise returns null.
+    /// Returns the change to apply for a job that is still waiting. Returns null if the step changed nothing: neither the job's
+    /// record or message, nor any node, instance or user.
     /// </summary>
     private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
         result.Job is not null
@@ -255,8 +256,8 @@ public static class JobRules
 public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 
 /// <summary>
-/// One step of a job. Both functions are polled until they report completion, possibly by a newly elected leader. They must
-/// therefore be idempotent and depend only on the job and the state.
+/// One step of a job. Its Do and Undo functions are called repeatedly until they report completion, possibly by a newly elected
+/// leader. They must therefore be idempotent and depend only on the job and the cluster state.
 /// </summary>
 /// <param name="Name">The name that <c>job show</c> prints.</param>
 /// <param name="Do">Performs the step.</param>

@@ -22,7 +22,10 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// <summary>The instances, or the cluster state, that the step backed up.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
-    /// <summary>The change to the job's clone that is applied atomically with a step that waits, or null.</summary>
+    /// <summary>
+    /// A change to the job's cloned component, or null. A step returns the change together with a 'wait' outcome, and both are
+    /// applied atomically.
+    /// </summary>
     public CloneChange? CloneChange { get; init; }
 
     /// <summary>The step to continue with, or null for the next one in the list.</summary>

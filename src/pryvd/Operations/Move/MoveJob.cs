@@ -21,7 +21,7 @@ public static class MoveJob
     /// <inheritdoc cref="Job.Keep"/>
     public static readonly JobField<long?> Keep = Job.Keep;
 
-    /// <summary>Compare all data on both nodes once more before the instance stops.</summary>
+    /// <summary>If set, all data on the source and target nodes is compared again before the instance stops.</summary>
     public static readonly JobField<bool> Verify = JobField.Flag("verify");
 
     /// <summary>If set, the move ignores the component's data residency restriction ('stays_in').</summary>
@@ -69,7 +69,9 @@ public static class MoveJob
     /// </summary>
     public static bool IsFinalPass(Job job) => job is { Step: "switch", State: JobState.Running };
 
-    /// <summary>Returns the instance that the job moves between the two nodes, or null if it is not such a move.</summary>
+    /// <summary>
+    /// If the job moves an instance from the one given node to the other, returns that instance. Otherwise returns null.
+    /// </summary>
     public static InstanceId? MovedInstance(ClusterState state, Job job, NodeId from, NodeId to) =>
         job.Kind == Name && state.Nodes.FindActive(job.Get(From))?.Id == from && state.Nodes.FindActive(job.Get(To))?.Id == to
             ? InstanceOf(job)
@@ -81,7 +83,8 @@ public static class MoveJob
     public static Node? SourceOf(ClusterState state, Job job) => state.Nodes.FindActive(job.Get(From));
 
     /// <summary>
-    /// Returns the assignment to use for placement. The location constraint is removed if the job overrides the constraint.
+    /// Returns the assignment to use when choosing the target node. The data residency restriction ('stays_in') is removed if the
+    /// job is allowed to ignore it.
     /// </summary>
     public static Assignment ForPlacement(Job job, Assignment assignment) =>
         job.Get(MayLeave) ? assignment with { Spec = assignment.Spec with { StaysIn = "" } } : assignment;

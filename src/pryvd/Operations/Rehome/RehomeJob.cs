@@ -40,7 +40,8 @@ public static class RehomeJob
             return Fail($"{instance} is being removed");
         }
 
-        // Once this job has stopped the instance, its status no longer shows the data loss.
+        // Check for data loss only while the instance should be running. After this job has stopped the instance, its status no
+        // longer shows the loss.
         if (
             assignment.Wanted
             && !LostHome.IsHomeNodeRemoved(input.State, assignment)

@@ -25,7 +25,7 @@ public static class RestoreJob
     /// <summary>Special backup id that selects the pre-update snapshot stored on the standby node.</summary>
     public const string PreUpdate = "kept";
 
-    /// <summary>Mode of <see cref="JobWork.Put"/>: makes the fetched data the home.</summary>
+    /// <summary>The mode of <see cref="JobWork.Put"/> that replaces the instance's data folder with the fetched data.</summary>
     public const string Restored = "restored";
 
     private const string Name = "restore";
@@ -40,11 +40,11 @@ public static class RestoreJob
     /// <summary>The hooks that have already run on the restored data.</summary>
     private static readonly JobField<IReadOnlyList<string>> HooksRun = JobField.List("ran");
 
-    /// <summary>Key of the job value that stores the time of the pre-update snapshot, in cluster time.</summary>
+    /// <summary>The job field that stores when the pre-update snapshot was taken, in cluster time.</summary>
     private static readonly JobField<long?> CopyMs = JobField.OptionalInteger("copy_ms");
 
     /// <summary>
-    /// Key of the job value that is set once the job has rolled back the data. From then on, a failure does not restore the newer
+    /// A flag that is set once the job has restored the pre-update data. After that, a failure no longer brings back the newer
     /// data.
     /// </summary>
     private static readonly JobField<bool> RolledBack = JobField.Flag("rolled_back");
@@ -101,8 +101,8 @@ public static class RestoreJob
         );
 
     /// <summary>
-    /// Returns the time of the pre-update snapshot that the job fetches. The time identifies the snapshot, because nodes may
-    /// store snapshots from different updates.
+    /// Returns the time of the pre-update snapshot that the job fetches. Nodes may store snapshots from different updates, so the
+    /// time is used to pick the right one.
     /// </summary>
     public static long SnapshotTimeOf(Job job) =>
         job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate]
@@ -248,8 +248,8 @@ public static class RestoreJob
         });
 
     /// <summary>
-    /// Adds rollback details to the step result after the data was replaced. They record the time range of the discarded writes
-    /// and mark any pending data rollback as complete.
+    /// Adds the details of a data rollback to the step result, after the data has been replaced. The details record the time
+    /// range of the discarded writes and mark any pending data rollback as complete.
     /// </summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
     {
@@ -407,8 +407,8 @@ public static class RestoreJob
             };
 
     /// <summary>
-    /// Empties the data folder of each follower, so that followers replicate from the restored primary. Followers stay stopped
-    /// until then, because their newer data could break replication or become the primary's data.
+    /// Empties the data folder of each follower, so that the followers replicate from the restored primary. A follower stays
+    /// stopped until its folder is empty, because its newer data could break replication or become the primary's data.
     /// </summary>
     private static StepResult ResetFollowers(Job job, StepInput input)
     {

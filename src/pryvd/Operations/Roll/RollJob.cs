@@ -5,9 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Updates machines one at a time, the leader's last. A node is first drained if it will be rebooted. It stays in maintenance
-/// while the command runs and the machine restarts, and returns to service when everything on it is healthy. The next node is
-/// updated once the whole cluster is healthy.
+/// Updates machines one at a time, with the leader's machine last. A node is first drained if it will be rebooted. The node stays
+/// in maintenance while the update command runs and the machine restarts. It returns to service when everything on it is healthy.
+/// The next node is updated once the whole cluster is healthy.
 /// </summary>
 public static class RollJob
 {
@@ -27,7 +27,7 @@ public static class RollJob
     /// </summary>
     private static readonly TimeSpan StuckTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long to watch a node after its update, because failures show up within this time.</summary>
+    /// <summary>How long to watch a node for failures after its update.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(15);

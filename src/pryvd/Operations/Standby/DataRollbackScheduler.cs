@@ -18,8 +18,8 @@ public static class DataRollbackScheduler
     private const long RetryMs = 600_000;
 
     /// <summary>
-    /// Until 0.6: whether the instance's data still has to be rolled back. Covers rollbacks that were started while some node ran
-    /// release 0.4.
+    /// Until 0.6: whether the instance's data still has to be rolled back. This check handles rollbacks that were started while
+    /// some node ran release 0.4.
     /// </summary>
     /// <param name="component">The component that is rolled back to its previous version.</param>
     /// <param name="copy">The status of the instance's standby.</param>
@@ -77,8 +77,9 @@ public static class DataRollbackScheduler
             : null;
 
     /// <summary>
-    /// Until 0.6: whether the reported snapshot belongs to the update that is being rolled back, that is, from the rollback's
-    /// target version to the version that wrote the current data. A node may also report a snapshot from an earlier update.
+    /// Until 0.6: whether the reported snapshot was taken for the update that is being rolled back. That update went from the
+    /// rollback's target version to the version that wrote the current data. The check is needed because a node may report a
+    /// snapshot from an earlier update.
     /// </summary>
     private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, PreUpdateSnapshot preUpdate) =>
         preUpdate.Version == DataRollbacks.DataVersionOf(assignment)

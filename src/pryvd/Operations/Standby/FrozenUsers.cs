@@ -13,7 +13,10 @@ public static class FrozenUsers
 {
     private static readonly JobField<string> User = JobField.Text("thaw_user");
 
-    /// <summary>Tracks thawing progress after a failover: the id of the last job whose frozen user has been thawed.</summary>
+    /// <summary>
+    /// Tracks how far the failover has got in resuming users' frozen writes. The value is the id of the job that froze the most
+    /// recently resumed user.
+    /// </summary>
     private static readonly JobField<long> DoneUpTo = JobField.Integer("thawed_job");
 
     /// <summary>Returns the user for whom a failover job is running the 'thaw' hook, or null if there is none.</summary>

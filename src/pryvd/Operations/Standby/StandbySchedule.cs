@@ -6,7 +6,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Decides when a node refreshes its standbys. One refresh is called a round.</summary>
+/// <summary>Decides when a node refreshes the standbys that it stores. The code calls one refresh a "round".</summary>
 public static class StandbySchedule
 {
     /// <summary>
@@ -24,7 +24,7 @@ public static class StandbySchedule
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The pause limit for a stopped instance during a standby sync. This is the longest pause that the guard allows.
+    /// The pause limit for a standby sync of a stopped instance. This is the longest pause that the guard process allows.
     /// </summary>
     public static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
 
@@ -87,8 +87,8 @@ public static class StandbySchedule
         && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
 
     /// <summary>
-    /// Whether a new pre-update snapshot replaces the previous snapshot. Until 0.6 the standby node may have to make this
-    /// decision.
+    /// Whether a new pre-update snapshot replaces the previous one. Until 0.6: in a cluster with older nodes, the cluster state
+    /// does not record this decision, so the standby node makes it.
     /// </summary>
     public static bool ReplacesPreUpdateCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
@@ -96,8 +96,8 @@ public static class StandbySchedule
             is not { Fate: not VersionOutcome.Ran };
 
     /// <summary>
-    /// Returns how long the instance may be paused for the last pass of a standby refresh. The limit is higher for a stopped
-    /// instance, because no requests are delayed.
+    /// Returns how long the instance may be paused while a standby refresh copies the last changes. The limit is higher for a
+    /// stopped instance, because no requests are delayed.
     /// </summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
         isRunning ? TimeSpan.FromMilliseconds(state.Settings.PauseLimitMs) : MaxHoldOfStopped;

@@ -179,7 +179,7 @@ public static class SwitchoverJob
         if (successor.Spec.Hooks.ContainsKey(HookNames.Position))
         {
             // Use the replication position reported after the primary stopped as the final position. A component that cannot
-            // report a position must replicate all writes before exiting.
+            // report a position must replicate all its writes before it exits.
             var last = Math.Max(
                 job.Get(Position) ?? throw new FormatException($"job {job.Id} has no replication position"),
                 CurrentPosition(input, primary, primary)?.Value ?? 0

@@ -5,9 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Splits a node's response to <see cref="UserEraseJob"/> into pages, because the leader truncates each response at
-/// <see cref="Job.MaxMessage"/> characters. Each line starts with a timestamp or <see cref="UserEraseJob.DeletedPrefix"/>,
-/// followed by a description.
+/// Splits a node's response to <see cref="UserEraseJob"/> into pages. Paging is needed because the leader truncates each response
+/// at <see cref="Job.MaxMessage"/> characters. Each line has a timestamp or <see cref="UserEraseJob.DeletedPrefix"/>, followed by
+/// a description.
 /// </summary>
 public static class ErasePages
 {
@@ -15,15 +15,15 @@ public static class ErasePages
     public static readonly JobField<string> Cursor = JobField.Text("after");
 
     /// <summary>
-    /// Prefix of the final line of a page when more pages follow. A leader before 0.5 interprets the prefix as an unknown expiry
-    /// time.
+    /// Prefix of a page's last line when more pages follow. A leader older than version 0.5 does not support paging, and shows
+    /// that line as an item with an unknown expiry time.
     /// </summary>
     private const string MorePrefix = "00 ";
 
     /// <summary>Maximum length of a page's entries, leaving room for a header line and a continuation line.</summary>
     private const int MaxPageLength = Job.MaxMessage - 60;
 
-    /// <param name="lines">The whole answer.</param>
+    /// <param name="lines">All lines of the response, before it is split into pages.</param>
     /// <param name="cursor">The value of <see cref="Cursor"/>; empty for the first page.</param>
     public static string Write(IEnumerable<string> lines, string cursor)
     {
@@ -54,8 +54,8 @@ public static class ErasePages
             return (lines[..^1], last);
         }
 
-        // A response of maximum length comes from a node before 0.5 and was truncated, so replace its incomplete last line with a
-        // notice.
+        // Nodes older than version 0.5 do not split responses into pages, so a response of maximum length was truncated. Replace
+        // its incomplete last line with a notice.
         return answer.Length < Job.MaxMessage - 1
             ? (lines, "")
             : ([.. lines[..^1], $"0 further copies, which the old version of pryvd on {node} cannot report"], "");

@@ -80,7 +80,7 @@ public static class RemainingCopies
         return string.Create(CultureInfo.InvariantCulture, $"{untilMs} {what} in {homes}/{folder} on {node}");
     }
 
-    /// <summary>The history of an instance has many snapshots. The one that expires last stands for all of them.</summary>
+    /// <summary>An instance can have many history snapshots. Only the snapshot that expires last is listed.</summary>
     private static IEnumerable<DataCopy> WithoutEarlierHistory(IReadOnlyList<DataCopy> copies, ClusterState state)
     {
         var byRole = CopyPolicy.WithHistoryExpiry(copies, state).ToLookup(copy => copy.Role == CopyRole.History);
@@ -96,8 +96,8 @@ public static class RemainingCopies
         instances.Any(instance => copy.Instance is { } own ? own.First == instance.First : copy.Component == instance.Component);
 
     /// <summary>
-    /// Whether the 'delete' hook removes the user's data from this replica. The job runs the hook on the primary. A follower
-    /// replicates the deletion only while both it and the primary are serving.
+    /// Whether the 'delete' hook also removes the user's data from this replica. The erase job runs the hook only on the primary.
+    /// A follower receives the deletion through replication, but only while the follower and the primary are both serving.
     /// </summary>
     private static bool IsHandledByHook(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.ServingOf(instance.First) is { } primary

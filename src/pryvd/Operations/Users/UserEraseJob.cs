@@ -10,8 +10,8 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Deletes all data of a user. The job runs the 'delete' hook in every instance that has stored the user's data, and deletes the
-/// user's backups. A single user cannot be removed from a whole-instance backup or snapshot, so these are only reported with
-/// their expiry times. Each step, and the whole job, can be repeated.
+/// user's backups. Backups and snapshots of a whole instance cannot be edited, so the job only reports when they expire. It is
+/// safe to repeat any step or the whole job.
 /// </summary>
 public static class UserEraseJob
 {
@@ -34,7 +34,7 @@ public static class UserEraseJob
     private static readonly JobField<string> Error = JobField.Text("problem");
 
     /// <summary>
-    /// Maximum length of the deleted list and of the remaining list. Together they must stay below
+    /// Maximum length of each of the job's two lists: deleted items and remaining items. Together the lists must stay below
     /// <see cref="Limits.JobCharacters"/>.
     /// </summary>
     private const int MaxListLength = 48 << 10;
@@ -56,14 +56,16 @@ public static class UserEraseJob
         ]
     );
 
-    /// <param name="instances">All instances that have or had the user's data, including the home.</param>
+    /// <param name="instances">
+    /// All instances that store or once stored the user's data, including the user's current instance.
+    /// </param>
     public static Job Create(ClusterState state, string component, UserName user, IReadOnlyList<InstanceId> instances) =>
         new Job
         {
             Kind = Name,
 
-            // Skip the lock on the user's old data if another job already holds it. That job deletes the data as soon as the user
-            // is removed.
+            // An instance may still hold an old copy of the user's data. Do not lock that copy if another job has already locked
+            // it. The other job deletes the copy as soon as the user is removed.
             Subjects =
             [
                 UserEvent.SubjectOf(component, user.Key),
@@ -81,7 +83,9 @@ public static class UserEraseJob
     public static UserMove? Read(Job job) =>
         job.Kind == Name ? new UserMove(job.Get(UserText), default, default, "", IsFinalPass: false) : null;
 
-    /// <summary>Returns the user's lock name, which is also the name under which the user's backups are stored.</summary>
+    /// <summary>
+    /// Returns the name of the lock that the job holds on the user. The user's backups are stored under the same name.
+    /// </summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
 
     private static StepResult Delete(Job job, StepInput input)
@@ -102,7 +106,8 @@ public static class UserEraseJob
         }
 
         // Record the user's removal for each instance, so that a stopped instance deletes the data at its next start. The user's
-        // current instance comes last, because its entry also removes the user record and the read replicas.
+        // current instance is processed last, because recording the removal there also deletes the user record and the read
+        // replicas.
         UserHomeChange[] removal =
         [
             new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0)
@@ -297,7 +302,7 @@ public static class UserEraseJob
             : new StepResult(StepOutcome.End, $"the data of {job.Get(UserText)} is deleted; {remainingText}") { Job = ended };
     }
 
-    /// <summary>Adds to the report the places where the cluster still stores the user's name.</summary>
+    /// <summary>Adds entries to the job's report for the places where the user's name remains, such as events and logs.</summary>
     private static Job WithName(Job job, StepInput input)
     {
         var backups = BackupSettings.From(input.State.Vars);

@@ -5,14 +5,16 @@ namespace Pryvd.Operations;
 /// <summary>The parameters for transferring a user's data from one instance to another.</summary>
 /// <param name="User">The user's name.</param>
 /// <param name="Cursor">The position up to which the target has received the data, or empty at the start.</param>
-/// <param name="IsFinalPass">Whether the user's writes are frozen at the source.</param>
+/// <param name="IsFinalPass">
+/// Whether this is the last copy pass, during which the user's writes are frozen in the source instance.
+/// </param>
 public sealed record UserMove(string User, InstanceId From, InstanceId To, string Cursor, bool IsFinalPass)
 {
     /// <summary>Name of the stream that feeds a read replica.</summary>
     public const string ReplicaStream = "replica";
 
     /// <summary>
-    /// Name of the stream that exports a user's data for an operator. It identifies the user as COMPONENT/KEY instead of a
+    /// Name of the stream that exports a user's data for an operator. This stream identifies the user as COMPONENT/KEY, not by a
     /// replica id.
     /// </summary>
     public const string ExportStream = "user-given";

@@ -36,7 +36,8 @@ public static class UserMoveJob
     private static readonly JobField<long> Passes = JobField.Integer("passes");
 
     /// <summary>
-    /// The duration of the previous copy pass. If the hooks report no cursor, the final pass takes equally long.
+    /// The duration of the previous copy pass. If the hooks report no cursor, every pass copies all data, so the final pass takes
+    /// just as long.
     /// </summary>
     private static readonly JobField<TimeSpan> LastPassTime = JobField.Duration("took_ms");
 
@@ -80,7 +81,7 @@ public static class UserMoveJob
     );
 
     /// <param name="to">Another instance of the same component.</param>
-    /// <param name="keep">How long the previous home retains its copy.</param>
+    /// <param name="keep">How long the source instance retains the user's old data after the move.</param>
     /// <param name="frozen">Maximum time for which the user's writes may be frozen.</param>
     public static Job Create(User user, InstanceId to, TimeSpan keep, TimeSpan frozen) =>
         new Job
@@ -176,8 +177,9 @@ public static class UserMoveJob
         });
 
     /// <summary>
-    /// Resets the cursor if either instance's assignment changed since the last pass, so that all data is copied again. A stopped
-    /// instance may have been given different data, for example from a backup.
+    /// Resets the export cursor if the assignment of the source or target instance has changed since the last copy pass. All data
+    /// is then copied again. This is needed because an instance's data may have been replaced while it was stopped, for example
+    /// from a backup.
     /// </summary>
     private static Job ResetCursorIfChanged(Job job, Assignment source, Assignment target)
     {
@@ -217,8 +219,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Runs the 'thaw' hook on the target instance. Afterwards the job locks only the old data in the source instance, so the
-    /// user can be backed up, removed or moved again.
+    /// Runs the 'thaw' hook on the target instance, which allows the user's writes again. The job then releases its lock on the
+    /// user, so the user can be backed up, removed or moved again. Only the old data in the source instance stays locked.
     /// </summary>
     private static StepResult ThawTarget(Job job, StepInput input)
     {
@@ -235,8 +237,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Delays deleting the user's old data until the target's standby contains the moved data. Fails the job if the target failed
-    /// over to an older standby.
+    /// Waits until the target instance's standby contains the moved data, so that the old data can be deleted safely. Fails the
+    /// job if the target instance has failed over to a standby from before the move.
     /// </summary>
     /// <returns>Null if the job can continue.</returns>
     private static StepResult? AwaitStandby(Job job, StepInput input)
@@ -288,8 +290,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Whether the retention time has passed. Both the stored deadline and the elapsed wait are checked, so that neither a leader
-    /// change nor a clock set back extends the wait.
+    /// Whether the retention time has passed, according to either the stored deadline or the measured waiting time. The deadline
+    /// still works after a leader change. The measured time still works if the clock is set back.
     /// </summary>
     private static bool IsDue(Job job, StepInput input) =>
         (job.Get(Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= job.Get(Keep);

@@ -52,9 +52,11 @@ internal static class UserMoveRequest
     }
 
     /// <summary>Returns the healthy instance with the fewest users.</summary>
-    /// <param name="except">The user's current home, or null for an unknown user.</param>
-    /// <param name="mayLeave">Whether the data may leave the location that it is restricted to.</param>
-    /// <param name="previousHome">The previous home of an unknown user, or null if there is no record of it.</param>
+    /// <param name="except">The instance that currently stores the user's data, or null for an unknown user.</param>
+    /// <param name="mayLeave">Whether the user's data may move outside the location to which it is restricted.</param>
+    /// <param name="previousHome">
+    /// For a user unknown to the cluster, the instance that stored the user's data earlier. Null if there is no record of it.
+    /// </param>
     public static InstanceId ChooseInstance(
         ClusterState state,
         string component,

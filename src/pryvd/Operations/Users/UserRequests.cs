@@ -99,7 +99,7 @@ internal static class UserRequests
     }
 
     /// <summary>
-    /// Rejects a new user whose name belonged to a removed user, if a stopped instance has not yet deleted the old data. The
+    /// Rejects a new user if a removed user had the same name and a stopped instance has not yet deleted that user's data. The
     /// pending deletion would also remove the new user's data.
     /// </summary>
     public static void RequireNoPendingDeletion(ClusterState state, StoredUsers users, AddUsers command)
@@ -121,8 +121,8 @@ internal static class UserRequests
                 )
         )
         {
-            // Skip an instance whose data is lost, because there is nothing to delete. If the data is restored later, it is
-            // checked at that time.
+            // Skip an instance whose data is lost, because there is nothing to delete. If the data is restored later, the
+            // restored data is checked for removed users.
             if (
                 state.Running.Assignments.ServingOf(group.Key) is { } assignment
                 && (

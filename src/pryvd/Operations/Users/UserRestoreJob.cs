@@ -7,8 +7,8 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Restores a user's data from a backup, using the component's hooks. The backup is fetched completely before anything is
-/// changed. The user's writes are then frozen while the current data is backed up and replaced. A removed user is assigned to an
-/// instance again.
+/// changed. The user's writes are then frozen while the current data is backed up and replaced. If the user had been removed, the
+/// job adds the user to the cluster again.
 /// </summary>
 public static class UserRestoreJob
 {
@@ -38,7 +38,8 @@ public static class UserRestoreJob
         {
             Kind = (isTest ? Verification : Kind).Name,
 
-            // The fetched backup is stored on the instance's node, so the instance must not move in the meantime.
+            // Lock the instance too, so that it cannot move during the restore. The fetched backup is stored on the instance's
+            // current node.
             Subjects = [UserEvent.SubjectOf(home.Component, user.Key), JobRules.SubjectOf(home)],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,

@@ -15,8 +15,8 @@ internal static class UserSteps
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Waits until another job has deleted the user's old data in an instance. Otherwise that deletion would also remove newly
-    /// copied data.
+    /// Waits until another job has finished deleting the user's old data from an instance. Data copied into the instance before
+    /// then would be deleted too.
     /// </summary>
     /// <returns>Null if no deletion is pending.</returns>
     public static StepResult? WaitForOldCopyDeletion(Job job, StepInput input, InstanceId instance, string key)
@@ -85,7 +85,7 @@ internal static class UserSteps
 
         if (job.Work is { } work && work.Node != task.Node)
         {
-            // The instance has failed over, and its previous node may never answer.
+            // The instance has failed over to another node. Discard the task on its previous node, which may never answer.
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 

@@ -7,8 +7,8 @@ namespace Pryvd.Peers.Addresses;
 internal static class AddressSelector
 {
     /// <summary>
-    /// Returns the source address that the machine uses to reach its peers. While no peer has a route, the last address is kept,
-    /// because a switch or DHCP server may start later than the machine.
+    /// Returns the source address that the machine uses to reach its peers. If there is no route to any peer, the previous
+    /// address is returned, because a network switch or DHCP server may still be starting.
     /// </summary>
     /// <param name="last">The current address, or null if there is none.</param>
     /// <param name="sources">The source address for each peer, or null for a peer without a route.</param>
@@ -47,8 +47,8 @@ internal static class AddressSelector
     private const int HighPenalty = 4;
 
     /// <summary>
-    /// Scores an address; lower is better. A container bridge or link-local address scores worse than an interface that is down,
-    /// because that interface may come up shortly.
+    /// Scores an address; lower is better. An address on an interface that is down is preferred to a container bridge or
+    /// link-local address, because the interface may come up shortly.
     /// </summary>
     private static int Penalty(MachineAddress item) =>
         (IsIPv4LinkLocal(item.Address) ? 2 * HighPenalty : 0)

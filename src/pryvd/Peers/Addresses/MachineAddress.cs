@@ -4,9 +4,11 @@ using System.Net.NetworkInformation;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>An IPv4 or IPv6 address of this machine.</summary>
-/// <param name="HasGateway">Whether its interface has a gateway.</param>
-/// <param name="IsBridge">Whether its interface is a bridge, as used for containers and virtual machines.</param>
-/// <param name="IsUp">Whether its interface has a link.</param>
+/// <param name="HasGateway">Whether the address's network interface has a gateway.</param>
+/// <param name="IsBridge">
+/// Whether the address's network interface is a bridge, as used for containers and virtual machines.
+/// </param>
+/// <param name="IsUp">Whether the address's network interface is connected.</param>
 internal sealed record MachineAddress(IPAddress Address, bool HasGateway, bool IsBridge, bool IsUp)
 {
     public static IReadOnlyList<MachineAddress> All() =>

@@ -14,8 +14,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     private const int MaxPeersChecked = 8;
 
     /// <summary>
-    /// How often a node without peers lists its local addresses, which takes milliseconds. The addresses are also listed when the
-    /// current address disappears.
+    /// How often a node without peers lists its local addresses. Listing takes milliseconds, so it is not done at every check.
+    /// The addresses are also listed when the current address disappears.
     /// </summary>
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(10);
 

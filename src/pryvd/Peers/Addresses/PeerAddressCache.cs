@@ -5,9 +5,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>
-/// Caches the addresses at which nodes were actually reached. These may differ from the cluster state, which can be outdated and
-/// stores only one address per node. Nodes report their address when they connect, and members forward these reports. Reports are
-/// not verified, because every connection checks the node's certificate.
+/// Caches the addresses at which nodes were actually reached. The cluster state is not enough, because it can be outdated and
+/// stores only one address per node. Nodes report their address when they connect, and members forward these reports. The reports
+/// need no verification, because every connection checks the node's certificate.
 /// </summary>
 public sealed class PeerAddressCache
 {
@@ -31,7 +31,7 @@ public sealed class PeerAddressCache
             : [.. observed.Addresses.Prepend(recorded).Distinct()];
     }
 
-    /// <summary>The nodes whose observed address differs from the recorded one.</summary>
+    /// <summary>The nodes whose observed address differs from the address in the cluster state.</summary>
     public IEnumerable<(string Node, string Recorded, string Address)> Moved =>
         _observations
             .Select(item => (item.Key, item.Value.Recorded, Address: item.Value.Addresses[0]))

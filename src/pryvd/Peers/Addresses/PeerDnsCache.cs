@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>
-/// Caches the IP addresses of peers for the address check that runs every second. Connections do not use this cache and resolve
-/// the name each time.
+/// Caches the DNS lookups of peers' host names for the check of this node's own address, which runs every second. Connections do
+/// not use this cache and resolve the name each time.
 /// </summary>
 internal sealed class PeerDnsCache(TimeProvider clock)
 {
@@ -40,7 +40,8 @@ internal sealed class PeerDnsCache(TimeProvider clock)
 
         try
         {
-            // Debian's /etc/hosts maps the machine's own name to 127.0.1.1, ahead of its real address.
+            // Prefer an address that is not loopback. Debian's /etc/hosts maps the machine's own name to 127.0.1.1, which is
+            // listed before the real address.
             return (await Dns.GetHostAddressesAsync(host)).OrderBy(IPAddress.IsLoopback).FirstOrDefault();
         }
         catch (Exception failure) when (failure is SocketException or ArgumentException)

@@ -29,7 +29,9 @@ internal static class PeerRoutes
     /// <summary>Whether the address belongs to this machine and is not loopback.</summary>
     public static bool IsOwn(IPAddress address) => !IPAddress.IsLoopback(address) && address.Equals(SourceFor(address));
 
-    /// <summary>Avoids the temporary IPv6 address that privacy extensions replace every day.</summary>
+    /// <summary>
+    /// Makes the socket use a stable IPv6 source address. The temporary addresses from IPv6 privacy extensions change every day.
+    /// </summary>
     public static void PreferStableAddress(Socket socket)
     {
         if (socket.AddressFamily == AddressFamily.InterNetworkV6)

@@ -6,14 +6,14 @@ using Pryv.Internal.V1;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// The framing of a stream on its own connection: each chunk is preceded by its length and kind. Data is sent raw, because gRPC
-/// messages cost several times as much CPU.
+/// Defines the wire format of a stream that has its own connection: each chunk is preceded by its length and kind. Data is sent
+/// as raw bytes, because gRPC messages cost several times as much CPU.
 /// </summary>
 internal static class ChunkFraming
 {
     public const int HeaderBytes = 5;
 
-    /// <summary>Longer chunks are rejected.</summary>
+    /// <summary>Maximum chunk size in bytes. Longer chunks are rejected.</summary>
     public const int MaxChunkBytes = 1 << 20;
 
     public enum Kind : byte

@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Detects a frozen peer process through application-level acknowledgements, which the receiver sends at most once per second.
-/// TCP acknowledgements are not enough: the kernel keeps buffering data for a frozen process, which would later treat old
-/// messages as current.
+/// Detects a frozen peer process by using application-level acknowledgements, which the receiver sends at most once per second.
+/// TCP acknowledgements are not enough, because the kernel keeps accepting data for a frozen process. When that process resumed,
+/// it would treat the old messages as current.
 /// </summary>
 internal sealed class LinkHeartbeat(long openedAt)
 {
@@ -16,7 +16,8 @@ internal sealed class LinkHeartbeat(long openedAt)
     public static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The receiver always acknowledges a message that is sent at least this long after its last acknowledgement.
+    /// The sender expects an acknowledgement only for a message sent at least this long after the previous acknowledgement. The
+    /// receiver always acknowledges such a message.
     /// </summary>
     private static readonly TimeSpan AckDueAfter = AckInterval + TimeSpan.FromMilliseconds(500);
 

@@ -6,7 +6,7 @@ namespace Pryvd.Peers.Links;
 internal static class LinkQuery
 {
     /// <param name="stream">A new connection, which is left open.</param>
-    /// <param name="question">The opening record.</param>
+    /// <param name="question">The query, which is sent as the first record on the connection.</param>
     /// <exception cref="IOException">The other side closed the connection without answering.</exception>
     public static async Task<LinkAnswer> QueryAsync(Stream stream, LinkOpening question, CancellationToken cancel)
     {

@@ -41,8 +41,9 @@ internal static class LinkRecords
         PipeReader.Create(link, new StreamPipeReaderOptions(bufferSize: bufferBytes, leaveOpen: true));
 
     /// <summary>Reads until the other side closes the link.</summary>
-    /// <param name="consume">Consumes complete records and returns the rest, which is passed again when more data has
-    /// arrived.</param>
+    /// <param name="consume">
+    /// Consumes the complete records and returns the remaining bytes. Those bytes are passed again when more data has arrived.
+    /// </param>
     public static async Task ReadAsync(
         PipeReader from,
         Func<ReadOnlySequence<byte>, ValueTask<ReadOnlySequence<byte>>> consume,

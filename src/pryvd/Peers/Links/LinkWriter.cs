@@ -4,8 +4,8 @@ using System.Threading.Channels;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Writes queued items to one connection. Writes run on the caller's thread while they complete synchronously, which avoids a
-/// thread switch. If the send buffer is full, writing continues in the background and callers are not blocked.
+/// Writes queued items to one connection. As long as writes complete synchronously, they run on the caller's thread, which avoids
+/// a thread switch. If the send buffer is full, writing continues in the background and callers are not blocked.
 /// </summary>
 /// <param name="queue">The items to write, in order.</param>
 /// <param name="write">Writes one item as a record.</param>

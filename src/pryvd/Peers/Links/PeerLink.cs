@@ -93,7 +93,8 @@ internal sealed class PeerLink : IAsyncDisposable
     public bool IsOpen => _connection is not null;
 
     /// <summary>
-    /// Ends the current reconnection delay, because an incoming connection shows that the peer is reachable again.
+    /// Reconnects without waiting for the rest of the backoff delay. Called when the peer has connected to this node, which shows
+    /// that the peer is reachable again.
     /// </summary>
     public void OnPeerConnected() => _peerConnected.TrySetResult();
 
@@ -157,7 +158,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
         catch (OperationCanceledException) when (link.Superseded.IsCancellationRequested)
         {
-            // A new connection replaces this one.
+            // The certificate has changed, so this connection is closed and a new one is opened.
         }
         finally
         {
@@ -168,7 +169,8 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     /// <summary>
-    /// Marks the connection as stable once it has stayed open for a second. A peer that rejects a connection does so immediately.
+    /// Marks the connection as stable once it has stayed open for a second. That is long enough, because a peer that rejects a
+    /// connection does so immediately.
     /// </summary>
     private async Task MarkStableAsync(CancellationToken ended)
     {

@@ -29,16 +29,16 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// Members that are not yet in the local Raft configuration, by node id. This node must be able to reply to a leader that its
-    /// outdated configuration does not contain.
+    /// Members that are not yet in the local Raft configuration, by node id. If that configuration is outdated, it may not
+    /// contain the current leader, and this node must still be able to reply to the leader.
     /// </summary>
     private readonly Dictionary<string, Member> _introduced = [];
     private ImmutableArray<Member> _configured = [];
     private ImmutableDictionary<MemberId, Links> _links = ImmutableDictionary<MemberId, Links>.Empty;
     private bool _closed;
 
-    /// <param name="identity">The identity of the local log.</param>
-    /// <param name="own">The address at which peers reply.</param>
+    /// <param name="identity">The cluster id, epoch and member id of this node's Raft log.</param>
+    /// <param name="own">This node's address, to which peers send their replies.</param>
     /// <param name="notices">Records the errors and rejections of peers.</param>
     /// <param name="nameOf">Returns the display name for a node id.</param>
     public PeerTransport(
@@ -60,7 +60,7 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
             logger
         );
 
-    /// <summary>Raised when a peer is in a later epoch, which means that this member's epoch has ended.</summary>
+    /// <summary>Raised when a peer is in a later cluster epoch, which means that this node's log is obsolete.</summary>
     public event Action<Epoch>? NewerEpoch;
 
     public void Send(Message message)
@@ -77,12 +77,15 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
             .Addresses.Moved.Where(observed => ConfiguredAddressOf(observed.Node) == observed.Recorded)
             .Select(observed => new PeerAddress { NodeId = observed.Node, Address = observed.Address });
 
-    /// <summary>Called when a node connects to this one, which shows that it is reachable and waiting for messages.</summary>
+    /// <summary>
+    /// Called when another node connects to this node. The connection shows that the other node is reachable and waiting for
+    /// messages.
+    /// </summary>
     /// <param name="node">The node's id.</param>
     /// <param name="address">The address that the node reports, or empty if it reports none.</param>
     public void OnPeerConnected(string node, string address)
     {
-        // The address of a node that is not in the configuration yet is remembered for later.
+        // Cache the reported address even if the node is not in the Raft configuration yet, because the node may be added later.
         var recorded = ConfiguredAddressOf(node);
         if (
             address.Length > 0
@@ -111,8 +114,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Registers members that are missing from the local Raft configuration but need replies from this node. Only the latest
-    /// member is stored for each node. The total is limited to the maximum size of a configuration.
+    /// Registers members that are missing from the local Raft configuration but need replies from this node. A new registration
+    /// replaces an earlier one for the same node. At most as many members are stored as a Raft configuration can hold.
     /// </summary>
     public void Introduce(IEnumerable<Member> members)
     {
@@ -139,8 +142,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens and closes connections so that they match the Raft configuration plus the additionally registered members. An
-    /// address in the configuration takes precedence.
+    /// Opens and closes connections so that they match the Raft configuration and the members registered outside it. If a member
+    /// is in both, its address in the configuration is used.
     /// </summary>
     private void ReconcileLinks()
     {
@@ -214,7 +217,10 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     private string? ConfiguredAddressOf(string node) =>
         _configured.FirstOrDefault(member => member.Node == node && member.Id != _identity.Member)?.Address;
 
-    /// <summary>Reopens the links, because a connection attempt to the previous address would take seconds to fail.</summary>
+    /// <summary>
+    /// Reopens the connections to a node whose address has changed. Otherwise a connection attempt to the previous address would
+    /// take seconds to fail.
+    /// </summary>
     private void Redial(string node)
     {
         lock (_gate)

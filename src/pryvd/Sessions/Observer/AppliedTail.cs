@@ -4,8 +4,10 @@ namespace Pryvd.Sessions.Observer;
 
 /// <summary>In-memory ring buffer of the most recently applied log entries, used to serve observers without disk reads.</summary>
 /// <param name="applied">The applied index at creation.</param>
-/// <param name="onlyWhileRead">True to buffer entries only while there are readers; new readers are then served from the log.
-/// Buffering unread entries cost a loaded cluster 6 % of its write throughput through garbage collection.</param>
+/// <param name="onlyWhileRead">
+/// True to buffer entries only while observers are reading them; a new observer is then served from the log first. In a cluster
+/// under load, buffering entries that nobody read reduced write throughput by 6 % because of garbage collection.
+/// </param>
 /// <param name="maxEntries">Maximum number of entries.</param>
 /// <param name="maxBytes">Maximum total size of the entries.</param>
 internal sealed class AppliedTail(

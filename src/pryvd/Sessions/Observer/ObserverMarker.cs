@@ -6,8 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Reads and writes the marker file in an observer's data directory. The file records the epoch, which Raft members store in
-/// their log.
+/// Reads and writes the file that marks a data directory as an observer's. The file records the cluster epoch, because an
+/// observer has no Raft log in which to store it.
 /// </summary>
 internal static class ObserverMarker
 {

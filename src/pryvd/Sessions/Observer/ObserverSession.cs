@@ -64,8 +64,8 @@ public sealed class ObserverSession : ClusterSession
     public override Task<Exception?> Ended => _ended.Task;
 
     /// <summary>
-    /// Always the current time. An observer has no loop that could stall unnoticed, because it disconnects from an unresponsive
-    /// upstream.
+    /// Always the current time, so an observer never appears stalled. An observer has no main loop to monitor, and it disconnects
+    /// from an unresponsive upstream node by itself.
     /// </summary>
     public override long LastStepTimestamp => Stopwatch.GetTimestamp();
 
@@ -73,8 +73,8 @@ public sealed class ObserverSession : ClusterSession
         IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
 
     /// <summary>
-    /// Whether other observers may pull from this node. False for an observer that is about to become a member, because members
-    /// are treated as roots of the replication tree.
+    /// Whether other observers may replicate from this node. False for an observer that is about to become a Raft member, because
+    /// observers assume that a member has no upstream node.
     /// </summary>
     public override bool MayServe =>
         Store.Applied > LogIndex.Zero
@@ -83,13 +83,15 @@ public sealed class ObserverSession : ClusterSession
         && Depth < PullLimits.MaxDepth
         && !Configuration.Members.Values.Any(m => m.Node == NodeId);
 
-    /// <summary>The current or most recent upstream.</summary>
+    /// <summary>The status of the node from which this observer replicates, or last replicated.</summary>
     public UpstreamStatus? Upstream => _upstream;
 
-    /// <summary>Whether the upstream has responded recently.</summary>
+    /// <summary>Whether the upstream node, from which this observer replicates, has responded recently.</summary>
     public bool IsAttached { get; private set; }
 
-    /// <summary>Raised when an upstream is in a newer epoch than this node, so the state must be fetched again.</summary>
+    /// <summary>
+    /// Raised when the upstream node is in a newer cluster epoch than this node. The cluster state must then be fetched again.
+    /// </summary>
     public event Action<Epoch>? Outdated;
 
     /// <summary>Opens the state, runs the startup checks and starts pulling entries.</summary>
@@ -163,7 +165,7 @@ public sealed class ObserverSession : ClusterSession
         (_upstream, IsAttached) = (status, true);
         if (status.Reported.StateAgeMs >= 0)
         {
-            // The upstream's state was current StateAgeMs before it sent the frame.
+            // Compute when the upstream node's state was last known to be current: StateAgeMs before it sent the frame.
             var asOf = status.ReceivedAt - (long)(status.Reported.StateAgeMs / 1000.0 * Stopwatch.Frequency);
             _age.RecordCommit(new LogIndex(status.Reported.Applied), Store.Applied, asOf);
         }
@@ -186,7 +188,7 @@ public sealed class ObserverSession : ClusterSession
     {
         Stop();
 
-        // The pull task may have been waiting for free disk space and failed when that wait was aborted.
+        // Ignore a failure of the replication task. It fails if it was waiting for free disk space and that wait was aborted.
         await Task.WhenAny(_pulling);
         _stop.Dispose();
     }

@@ -6,8 +6,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Streams to one observer: a snapshot if needed, then entries as they are applied, along with this node's status. Nothing is
-/// queued; the stream's flow control decides when the next batch is read.
+/// Streams the cluster state to one observer. Sends a snapshot if needed, and then log entries as they are applied, along with
+/// this node's status. Nothing is queued; the stream's flow control decides when the next batch is read.
 /// </summary>
 internal sealed class PullFeed(
     ClusterSession session,

@@ -1,6 +1,6 @@
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>Size limits and timeouts of pull streams.</summary>
+/// <summary>Size limits and timeouts of the streams through which observers replicate the cluster state.</summary>
 internal static class PullLimits
 {
     /// <summary>Maximum total size of the entries in one frame. A single entry may exceed it.</summary>
@@ -11,24 +11,24 @@ internal static class PullLimits
     /// <summary>How long a slow observer may leave frames unread before its stream is closed.</summary>
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>How often an idle upstream sends a heartbeat.</summary>
+    /// <summary>How often an upstream node sends a heartbeat to an observer when there are no entries to send.</summary>
     public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>An upstream that sends nothing for this long is considered dead.</summary>
+    /// <summary>An observer considers its upstream node dead if that node sends nothing for this long.</summary>
     public static readonly TimeSpan UpstreamTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>If an upstream has had no leader contact for this long, the observer tries another upstream.</summary>
     public static readonly TimeSpan MaxLeaderContactAge = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Maximum depth of the replication tree; no planned tree is this deep. An observer at this depth waits for a better
-    /// upstream.
+    /// Maximum number of replication hops between a Raft member and an observer. A planned replication tree is never this deep.
+    /// An observer at this depth waits for a better upstream node.
     /// </summary>
     public const int MaxDepth = 12;
 
-    /// <summary>Maximum number of alternative upstreams listed in a rejection.</summary>
+    /// <summary>Maximum number of alternative upstream nodes that are suggested to a rejected observer.</summary>
     public const int MaxAlternatives = 8;
 
-    /// <summary>The trailer that lists the alternative upstreams, as ID@ADDRESS,…</summary>
+    /// <summary>Name of the gRPC trailer that lists alternative upstream nodes, as comma-separated ID@ADDRESS entries.</summary>
     public const string AlternativesTrailer = "pryvd-upstreams";
 }

@@ -6,7 +6,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Serves observers that pull from this node, up to its capacity. Rejected observers get a list of other upstreams.
+/// Serves the observers that replicate from this node, up to the node's capacity. A rejected observer receives a list of other
+/// nodes to try.
 /// </summary>
 internal static class PullServer
 {

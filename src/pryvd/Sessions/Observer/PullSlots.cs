@@ -9,8 +9,8 @@ internal sealed class PullSlots
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Slot> _taken = new(StringComparer.Ordinal);
 
-    // Number of open streams. Includes replaced streams, which end asynchronously and use the cluster session's resources until
-    // then.
+    // Number of open streams. A stream that was replaced by a reconnect is counted until it has ended, because it still uses the
+    // cluster session's resources.
     private int _open;
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _closed;
@@ -47,7 +47,7 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>Ends the streams that exceed a reduced capacity.</summary>
+    /// <summary>Applies a lower limit on the number of observers, and ends the streams that exceed it.</summary>
     public void Shrink(int capacity)
     {
         lock (_gate)

@@ -7,7 +7,10 @@ using Pryvd.Peers;
 
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>Reads the stream from one upstream until it fails, is too slow, or a better upstream may be available.</summary>
+/// <summary>
+/// Reads the replication stream from one upstream node. Stops when the stream fails or is too slow, or when a better upstream
+/// node may be available.
+/// </summary>
 internal sealed class PullStream(
     ObserverSession session,
     TreeNode upstream,
@@ -20,7 +23,7 @@ internal sealed class PullStream(
 
     private readonly long _started = Stopwatch.GetTimestamp();
 
-    // Jitter keeps the observers from all switching at once.
+    // When to look for a better upstream node. Random jitter keeps the observers from all switching at once.
     private TimeSpan _reevaluateAt = ReevaluationInterval * (1 + Random.Shared.NextDouble());
 
     /// <summary>Reads the stream, and returns when a better upstream may be available.</summary>
@@ -160,6 +163,7 @@ internal sealed class PullStream(
 public sealed record UpstreamStatus(TreeNode Node, bool IsPlanned, Standing Reported, long ReceivedAt);
 
 /// <summary>
-/// The upstream's entries do not continue the local history. Raft guarantees that this cannot happen within an epoch.
+/// Thrown when the upstream node's log entries conflict with the entries that this node has applied. Raft guarantees that this
+/// cannot happen within one cluster epoch.
 /// </summary>
 internal sealed class PullDivergedException(string message) : Exception(message);

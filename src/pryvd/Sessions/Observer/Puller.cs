@@ -95,8 +95,8 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     }
 
     /// <summary>
-    /// Returns the alternative upstreams listed in a rejection. A node without state needs this list, because it knows only the
-    /// peers that it contacted when joining.
+    /// Returns the alternative upstream nodes that a rejecting node suggested. An observer without cluster state needs these
+    /// suggestions, because it knows only the peers that it contacted when joining.
     /// </summary>
     private static IReadOnlyList<TreeNode> Alternatives(RpcException rejection)
     {

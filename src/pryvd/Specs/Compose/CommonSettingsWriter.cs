@@ -8,7 +8,7 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
 {
     /// <summary>Writes the 'image' key.</summary>
     /// <param name="defaultName">The image name to use if the compose file builds an image without naming it.</param>
-    /// <param name="noteBuild">Adds a note on how to build the image.</param>
+    /// <param name="noteBuild">Adds a note that tells the user how to build the image.</param>
     public void Image(string defaultName, Action noteBuild)
     {
         var build = service.Keys.Take("build");
@@ -54,7 +54,7 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
     }
 
     /// <summary>
-    /// Writes the restart policy. As in compose, unhealthy containers are not restarted. A restart could otherwise destroy the
+    /// Writes the restart policy. As in compose, unhealthy containers are not restarted, because a restart could destroy the
     /// files of a database that is still initializing.
     /// </summary>
     public void Restart(ServiceRestart restart, ComposeSection deploy, bool hasCheck, string comment = "")

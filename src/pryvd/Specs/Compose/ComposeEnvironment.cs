@@ -24,7 +24,7 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>The host name of this machine.</summary>
     public string Machine { get; init; } = "";
 
-    /// <summary>The record stored when the compose project was previously applied to the cluster.</summary>
+    /// <summary>The project record that the cluster stored when this compose project was last applied.</summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>Lists the files that match an absolute pattern such as <c>/etc/app/*.env</c>, in sorted order.</summary>
@@ -50,7 +50,10 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>The machine's architecture as container images name it, such as amd64.</summary>
     public string Architecture { get; init; } = "";
 
-    /// <summary>Whether the caller copies the data of writable volumes, so that no notes about it are needed.</summary>
+    /// <summary>
+    /// Whether a running compose project is being migrated. The caller then copies the data of writable volumes, so the import
+    /// does not warn about that data.
+    /// </summary>
     public bool IsTakenOver { get; init; }
 
     /// <summary>
@@ -66,8 +69,9 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public bool BuildsImages => IsApplied && !IsTakenOver;
 
     /// <summary>
-    /// The existing cluster variables that are scoped to this component, with their values. A secret that is already stored
-    /// reuses its variable. A variable is never overwritten with another value, because earlier component versions reference it.
+    /// The existing cluster variables of this component, with their values. If a secret is already stored in one of them, the
+    /// import reuses that variable. The import never overwrites a variable with another value, because earlier component versions
+    /// reference it.
     /// </summary>
     public IReadOnlyDictionary<string, string> StoredVariables { get; init; } = new Dictionary<string, string>();
 
@@ -77,7 +81,8 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
 
     /// <summary>
-    /// The largest number of files for which a folder is embedded in the component instead of sent as a bundle.
+    /// Maximum number of files in a folder that is embedded in the component file. A folder with more files is uploaded
+    /// separately as a bundle.
     /// </summary>
     public const int MaxEmbeddedFiles = 32;
 

@@ -33,7 +33,7 @@ internal sealed partial class ComposeInterpolator
     private readonly bool _notesEachSecret;
 
     /// <summary>Creates the interpolator.</summary>
-    /// <param name="notesEachSecret">Whether to add a note for each secret on how to set it.</param>
+    /// <param name="notesEachSecret">Whether to tell the user, for each secret, how to set it.</param>
     public ComposeInterpolator(ComposeEnvironment environment, ImportNotes notes, bool notesEachSecret = true)
     {
         _notesEachSecret = notesEachSecret;
@@ -56,7 +56,7 @@ internal sealed partial class ComposeInterpolator
         );
     }
 
-    /// <summary>The context of the project's main file and its override files.</summary>
+    /// <summary>The variables and base folder for the project's main compose file and its override files.</summary>
     public FileContext Main { get; }
 
     public string File => _notes.File;
@@ -85,8 +85,8 @@ internal sealed partial class ComposeInterpolator
     public void Add(string file, FileContext source) => _sources[file] = source;
 
     /// <summary>
-    /// Creates a nested context with its own base folder. The env files supply the variables that the outer context does not
-    /// define.
+    /// Creates the variables and base folder for a compose file that another file references. The env files supply the variables
+    /// that the outer context does not define.
     /// </summary>
     public FileContext CreateContext(FileContext outer, string folder, IReadOnlyList<string> files)
     {
@@ -210,8 +210,9 @@ internal sealed partial class ComposeInterpolator
     public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
 
     /// <summary>
-    /// Interpolates a value that is passed to an instance. An unset required variable becomes a cluster variable. If the
-    /// component is only written to a file, every unset variable becomes a cluster variable.
+    /// Interpolates a value that is passed to an instance. A required variable that is not set is replaced with a reference to a
+    /// cluster variable. If the component is only written to a file and not applied, all unset variables are replaced in this
+    /// way.
     /// </summary>
     public string ForInstance(YamlNode? node)
     {
@@ -248,8 +249,8 @@ internal sealed partial class ComposeInterpolator
     }
 
     /// <summary>
-    /// Interpolates a value outside commands and the environment, such as a label, with secrets replaced. Unset variables become
-    /// empty.
+    /// Interpolates a value that is neither a command nor an environment variable, such as a label. Secrets are replaced by
+    /// placeholders, and unset variables become empty.
     /// </summary>
     public string FillWithoutSecrets(YamlNode node)
     {
@@ -287,7 +288,8 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
     public static string ForComponent(string text)
     {
-        // Escape an unclosed brace only if a variable follows, because the variable's closing brace would match it.
+        // An unclosed "${" must be escaped only if a variable follows it, because the variable's closing brace would then close
+        // it.
         var end = text.LastIndexOf(Close) + 1;
         return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..]))
             .Replace($"{Open}", "${", StringComparison.Ordinal)

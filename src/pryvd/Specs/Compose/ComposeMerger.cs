@@ -100,7 +100,7 @@ internal static class ComposeMerger
     private static YamlNode Merge(YamlNode lower, YamlNode upper, string path) =>
         (lower, upper) switch
         {
-            // Preserve the YAML merge tag, because it must also apply to files with lower precedence.
+            // Preserve a YAML tag such as !reset or !override, because the tag must also apply to files with lower precedence.
             _ when upper.Tag.Length > 0 || lower.Tag == YamlTags.Reset || ReplacedKeys.Contains(path) => upper,
             _ when Pairs.Contains(path) => new YamlList(upper.At, [.. Items(lower), .. Items(upper)]) { Tag = lower.Tag },
             (_, YamlText { IsNull: true }) => lower,

@@ -138,7 +138,7 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
 
-    /// <summary>Reports data that a service would not see.</summary>
+    /// <summary>Records a warning that a service would lack data that it has in compose.</summary>
     public void AddMissingData(SourcePosition at, string advice) =>
         notes.MissingData.Add(new ImportNote(at.File ?? notes.File, at.Line, "volumes", advice));
 

@@ -14,7 +14,7 @@ internal sealed partial class EnvFile
     private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
     private int _at;
 
-    /// <summary>The last known offset and its line number.</summary>
+    /// <summary>The most recently looked-up text offset and its line number.</summary>
     private (int At, int Number) _line = (0, 1);
 
     private EnvFile(string text, Func<string, string?> lookup, IEnumerable<KeyValuePair<string, string?>> before)
@@ -29,7 +29,9 @@ internal sealed partial class EnvFile
     }
 
     /// <summary>Parses an env file.</summary>
-    /// <param name="lookup">Looks up external variables. The file may also reference its own earlier variables.</param>
+    /// <param name="lookup">
+    /// Looks up variables that are defined outside the file. Values may also reference variables from earlier lines of the file.
+    /// </param>
     /// <param name="mapValue">Returns the text to use instead of a variable's value; null to use the value itself.</param>
     /// <param name="before">Variables from earlier files.</param>
     public static IReadOnlyList<Variable> Read(
@@ -109,7 +111,10 @@ internal sealed partial class EnvFile
         return _interpolation.Fill((comment < 0 ? value : value[..comment]).Trim());
     }
 
-    /// <summary>Parses a quoted value. Returns null if the quote is not closed, in which case it is part of the value.</summary>
+    /// <summary>
+    /// Parses a quoted value. Returns null if the closing quote is missing; the opening quote is then an ordinary character of
+    /// the value.
+    /// </summary>
     private string? Quoted(char quote)
     {
         var value = new StringBuilder();

@@ -4,8 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Infers a compose project's data folders from its component in the cluster. Needed for folders that are missing from the stored
-/// project record. Such folders come from version 0.4, or from a component file that was imported and then applied.
+/// Infers a compose project's data folders from its component in the cluster. This is needed for folders that are missing from
+/// the stored project record. A folder is missing there if version 0.4 created it, or if the project was imported to a component
+/// file and that file was applied.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
@@ -13,7 +14,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     /// <summary>The parts of the current version.</summary>
     public IReadOnlyList<ComponentSpec> Parts { get; } = versions is [var current, ..] ? current.Parts : [];
 
-    /// <summary>Returns the folder that a part currently has at a path, or null.</summary>
+    /// <summary>Returns the name of the data folder that the part currently mounts at a container path, or null.</summary>
     public string? FolderAt(string part, string target) =>
         Parts.FirstOrDefault(known => known.Name == part)?.Folders.GetValueOrDefault(target);
 
@@ -22,7 +23,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     /// previously mounted at the same path.
     /// </summary>
     /// <param name="path">The path from which a new name would be derived.</param>
-    /// <param name="isTaken">Whether a folder belongs to another source.</param>
+    /// <param name="isTaken">Returns whether a data folder already belongs to another volume or host path.</param>
     public string? NameOf(Service service, ServiceVolume volume, string path, Func<string, bool> isTaken)
     {
         var names = versions
@@ -68,7 +69,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         };
     }
 
-    /// <summary>Whether a part currently has the files of a folder embedded in the component.</summary>
+    /// <summary>Whether the current component version embeds the files of this volume in the service's part.</summary>
     public bool IsEmbedded(Service service, ServiceVolume volume) =>
         Parts.Any(part => part.Name == service.Name && HasFilesBelow(part, volume.Target));
 
@@ -82,7 +83,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
             .ToLookup(folder => folder.Name, folder => folder.Mount, StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns the existing folders whose mount path is no longer used by the service. These folders may now be mounted at
+    /// Returns the existing data folders whose container path the service no longer mounts. The same volume may now be mounted at
     /// another path.
     /// </summary>
     private IEnumerable<string> UnmountedFolders(Service service) =>
@@ -99,15 +100,17 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         && (name == FolderNames.NameOf(path) || name == path[(path.LastIndexOf('/') + 1)..]);
 
     /// <summary>
-    /// Whether the current component version has this writable file but defines no initial content for it, as after migrating a
-    /// running compose project.
+    /// Whether the current component version mounts this writable file but defines no initial content for it. This is the case
+    /// after a running compose project was migrated.
     /// </summary>
     /// <param name="name">The file's path in the instance's data folder.</param>
     public bool IsPopulated(string name) =>
         Parts.Any(part => part.Folders.Values.Contains(name))
         && !Parts.Any(part => part.Files.Any(file => file.IsWritten && file.Path == name && file.Template.Length > 0));
 
-    /// <summary>Whether the folder is a subfolder of another folder that is mounted in the same container.</summary>
+    /// <summary>
+    /// Whether the data folder mounted at the target path lies inside another data folder that the same container mounts.
+    /// </summary>
     private static bool IsWithin(ComponentSpec part, string target) =>
         ProjectPath
             .Ancestors(target)
@@ -116,7 +119,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
                 && part.Folders[target] == outer + target[above.TrimEnd('/').Length..]
             );
 
-    // The suffix that distinguishes folders with the same name. Until 0.4, the name was the last segment of the path.
+    // Matches the numeric suffix that distinguishes data folders with the same name. Until version 0.4, a folder was named after
+    // the last segment of its path.
     [GeneratedRegex("-[0-9]+$", RegexOptions.CultureInvariant)]
     private static partial Regex NumericSuffix();
 }

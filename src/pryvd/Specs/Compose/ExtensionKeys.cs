@@ -12,7 +12,10 @@ internal static class ExtensionKeys
     private const string ExtensionKey = "x-pryvd";
     private const string Parts = "parts";
 
-    /// <summary>Number of levels of a component or part that are merged. Deeper values are replaced.</summary>
+    /// <summary>
+    /// Number of nesting levels of a component or part in which x-pryvd keys are merged with the generated keys. Deeper values
+    /// are replaced as a whole.
+    /// </summary>
     private const int MergeDepth = 2;
 
     /// <summary>Merges the extension keys into a generated component. They take precedence over the generated values.</summary>
@@ -30,7 +33,7 @@ internal static class ExtensionKeys
             return component;
         }
 
-        // A component that is too large to parse is returned unchanged and rejected later.
+        // If the generated component file is too large to parse, return it unchanged. Validation rejects it later.
         if (YamlTreeReader.Read("", component).Documents is not [YamlMap root])
         {
             return component;
@@ -48,8 +51,8 @@ internal static class ExtensionKeys
     }
 
     /// <summary>
-    /// Returns the position of an x-pryvd key that renames the component, or null. Renaming is not allowed, because the project
-    /// name identifies the project's containers.
+    /// Returns the position of an x-pryvd key that renames the component, or null. Renaming is not allowed, because the project's
+    /// containers are found by the project name.
     /// </summary>
     public static SourcePosition? FindRename(YamlMap project) =>
         (project.Find(ExtensionKey) as YamlMap)

@@ -6,8 +6,8 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// Maps each mount source (a volume or host folder) to a subfolder of the instance's data folder. As in compose, a volume is
-/// identified by its engine name and a host folder by its absolute path. The mapping is permanent, and a subfolder is never
-/// reused for another mount source.
+/// identified by its name in the container engine, and a host folder by its absolute path. The mapping is permanent, and a
+/// subfolder is never reused for another mount source.
 /// </summary>
 internal sealed partial class FolderNames
 {
@@ -29,7 +29,8 @@ internal sealed partial class FolderNames
         var earlier = environment with { Folder = environment.Record.Folder };
         foreach (var (recorded, folder) in environment.Record.Sources)
         {
-            // Resolve a relative path against the project's current folder, unless the project still mounts the old location.
+            // The project folder may have moved since the mapping was recorded. Resolve a relative path against the current
+            // project folder, unless the project still mounts only the old location.
             var source = recorded.StartsWith('.') ? environment.Absolute(recorded) : recorded;
             var old = recorded.StartsWith('.') ? earlier.Absolute(recorded) : recorded;
             Set(mounted.Contains(old) && !mounted.Contains(source) ? old : source, folder);
@@ -48,8 +49,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Assigns a data folder to a new volume or host path. If a known host path contains the new path, the folders are nested in
-    /// the same way.
+    /// Assigns a data folder to a new volume or host path. If the new path lies inside a known host path, its data folder is
+    /// placed inside the data folder of that host path.
     /// </summary>
     /// <param name="path">The path from which the folder name is derived.</param>
     public void Add(string source, string path)
@@ -78,8 +79,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Nests each host path that has no data of its own inside the data folder of its enclosing host path. Services write to the
-    /// inner path through the enclosing mount.
+    /// Handles host paths that lie inside another mounted host path and have no data of their own. Each is mapped into the data
+    /// folder of the enclosing path, because services write to the inner path through the enclosing mount.
     /// </summary>
     public void NestUnwritten()
     {
@@ -93,8 +94,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Returns the writable host paths that are stored separately from their enclosing host path. This happens when the enclosing
-    /// path is mounted later.
+    /// Returns the writable host paths that lie inside another mounted host path but have a separate data folder. This happens if
+    /// the enclosing path was added to the project after the inner path.
     /// </summary>
     public IReadOnlyList<string> Displaced() =>
         [

@@ -25,7 +25,9 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
         }
     }
 
-    /// <summary>Notes about missing data, which stop the project from being applied.</summary>
+    /// <summary>
+    /// Warnings that services would lack data that they have in compose. Any such warning stops the project from being applied.
+    /// </summary>
     public List<ImportNote> MissingData { get; } = [];
 
     public void Add(ImportNote note) => _notes.Add(note);

@@ -32,14 +32,15 @@ internal static class ImportValidator
     };
 
     /// <summary>Returns the error messages for a component file.</summary>
-    /// <param name="templates">The text of the external files, by the path under which the component references them.</param>
+    /// <param name="templates">The text of each external file, keyed by the path that the component uses to reference it.</param>
     public static IEnumerable<string> Validate(string name, string yaml, IReadOnlyDictionary<string, string>? templates = null) =>
         Rejections(name, yaml, templates).Select(rejection => rejection.Advice);
 
     /// <summary>
-    /// Adds a note for each error of a project's component, at the line of the compose file that causes the error.
+    /// Validates the component generated from a compose project. Each error is reported as a note at the line of the compose file
+    /// that causes it.
     /// </summary>
-    /// <param name="templates">The text of the external files, by the path under which the component references them.</param>
+    /// <param name="templates">The text of each external file, keyed by the path that the component uses to reference it.</param>
     public static void NoteRejections(
         string name,
         string yaml,

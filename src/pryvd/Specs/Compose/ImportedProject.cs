@@ -3,7 +3,7 @@ namespace Pryvd.Specs.Compose;
 /// <summary>The result of importing a compose project: one component, with one part per service.</summary>
 /// <param name="Name">Name of the compose project and of the component.</param>
 /// <param name="Yaml">The component file; empty if there is an error.</param>
-/// <param name="Folders">Maps the volumes and host paths to folders in the instance's home.</param>
+/// <param name="Folders">Maps the volumes and host paths to subfolders of the instance's data folder.</param>
 /// <param name="Secrets">The cluster variables that the component references, with their values from compose.</param>
 /// <param name="Notes">The differences from compose, with advice.</param>
 /// <param name="Fault">The reason why the file cannot be read, or null.</param>
@@ -22,12 +22,12 @@ public sealed record ImportedProject(
     /// <summary>The names of the services that become parts.</summary>
     public IReadOnlyList<string> Services { get; init; } = [];
 
-    /// <summary>The project record to store when the compose project is applied to the cluster.</summary>
+    /// <summary>The mapping of volumes to data folders, which the cluster stores when the compose project is applied.</summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>
     /// Notes about data that services can see in compose but would lack in pryvd. Each note explains how to preserve the data.
-    /// They are also included in the general notes, unless the project is being applied.
+    /// Unless the project is being applied, these notes also appear in the general list of notes.
     /// </summary>
     public IReadOnlyList<ImportNote> MissingData { get; init; } = [];
 

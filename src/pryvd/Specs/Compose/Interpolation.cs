@@ -8,8 +8,13 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 /// <param name="valueOf">Returns a variable's value, or null if it is not set.</param>
 /// <param name="onUnset">Returns the text to use for a variable that has neither a value nor a default.</param>
-/// <param name="budget">The expansion limit, shared by all related texts.</param>
-/// <param name="onRequiredUnset">Returns the text to use for an unset required variable; null to treat it like any other.</param>
+/// <param name="budget">
+/// Limits the amount of text that interpolation may produce. One limit is shared by all related texts.
+/// </param>
+/// <param name="onRequiredUnset">
+/// Returns the text to use for a required variable that is not set. If null, such a variable is treated like any other unset
+/// variable.
+/// </param>
 internal sealed class Interpolation(
     Func<string, string?> valueOf,
     Func<string, string> onUnset,

@@ -7,7 +7,9 @@ namespace Pryvd.Specs.Compose;
 /// <param name="volumes">The file's top-level 'volumes' section.</param>
 internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator interpolator)
 {
-    /// <summary>Completes a service's volume with the top-level definition of its name.</summary>
+    /// <summary>
+    /// Returns a service's volume with the settings from the matching entry in the top-level 'volumes' section added.
+    /// </summary>
     public ServiceVolume Resolve(ServiceVolume volume)
     {
         if (

@@ -210,8 +210,8 @@ internal sealed class PartSettings(
             : service.Keys.Strings(name);
 
     /// <summary>
-    /// Returns the labels with secrets replaced, because programs read secrets from labels too. Only labels that reference a
-    /// cluster variable are interpolated.
+    /// Returns the container labels, with secrets replaced by cluster variables; some programs read secrets from labels. Only
+    /// labels that reference a cluster variable are converted to component file syntax.
     /// </summary>
     private IEnumerable<string> Labels()
     {

@@ -4,15 +4,17 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Converts the volumes of a service to data folders, embedded files, bundles, host mounts or network shares.</summary>
+/// <summary>
+/// Converts the volumes of a service to data folders, embedded files, bundles (uploaded folders), host mounts or network shares.
+/// </summary>
 internal sealed partial class PartVolumes
 {
     private const string HowToCopy =
         "to keep the data, use 'pryvd component take-over' where the project runs, or copy it afterwards as docs/import.md explains";
 
     /// <summary>
-    /// Minimum number of missing files that suggests an incomplete copy of a folder. More than half of the folder's files must
-    /// also be missing.
+    /// A local folder is suspected to be incomplete if at least this many of its files are missing. More than half of the
+    /// folder's files must also be missing.
     /// </summary>
     private const int MinSuspiciousLoss = 10;
 
@@ -142,7 +144,10 @@ internal sealed partial class PartVolumes
         }
     }
 
-    /// <summary>Adds a folder or file that no service writes to. An empty folder becomes a data folder.</summary>
+    /// <summary>
+    /// Adds a mounted folder or file that no service writes to. It is embedded or uploaded as a bundle if possible. An empty
+    /// folder becomes a data folder.
+    /// </summary>
     private void AddConfiguration(ServiceVolume volume)
     {
         var content = _environment.ContentOf(volume.Source);
@@ -177,8 +182,9 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Whether to embed the files in the component file instead of using a bundle. Embedded files are readable there, and their
-    /// secrets are stored as cluster secrets. A bundle matches compose better, because it replaces the whole folder in the image.
+    /// Whether to embed the files in the component file instead of uploading them as a bundle. Embedded files can be read in the
+    /// component file, and their secrets are stored as cluster secrets. A bundle behaves more like a compose mount, because it
+    /// hides the whole folder in the image.
     /// </summary>
     private bool IsBetterEmbedded(ServiceVolume volume, IReadOnlyList<ProjectFiles.File> files) =>
         volume.IsFile
@@ -318,8 +324,8 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Warns if many local files are missing, as in a checkout without the data. Files that are missing locally are also deleted
-    /// in the cluster.
+    /// Warns if many previously copied files are missing from the local folder, as in a fresh checkout without the data. Files
+    /// that are missing locally are also deleted in the cluster.
     /// </summary>
     private void NoteLostFiles(ServiceVolume volume, LocalContent content)
     {

@@ -190,7 +190,9 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
                 ],
             };
 
-    /// <summary>Resolves a service's 'extends' key. An unresolvable key is left in place and reported later.</summary>
+    /// <summary>
+    /// Resolves a service's 'extends' key. If the key cannot be resolved, it is left in place and reported later.
+    /// </summary>
     /// <param name="service">One of the services in <paramref name="beside"/>.</param>
     /// <param name="source">The variables and base folder of the file that defines the service.</param>
     /// <param name="chain">The services resolved so far, used to detect cycles.</param>

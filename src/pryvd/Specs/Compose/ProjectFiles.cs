@@ -25,7 +25,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// <summary>The secrets that the cluster must store, by variable name.</summary>
     public IReadOnlyDictionary<string, string> Secrets => _secretValues;
 
-    /// <summary>The text of the external files, by the path under which the component references them.</summary>
+    /// <summary>The text of each external file, keyed by the path that the component uses to reference it.</summary>
     public IReadOnlyDictionary<string, string> ExternalFiles => _externalFiles;
 
     /// <summary>Whether a file that the service writes to exists locally but could not be embedded in the component.</summary>
@@ -207,7 +207,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
             return null;
         }
 
-        // The cluster stores secrets, and each node that needs one decrypts it.
+        // Store the secret as a cluster secret. Each node that needs the secret decrypts it.
         var variable = definition.Text("environment") ?? name;
         var value = definition.Text("content")
             ?? (definition.Path("file") is { } secret ? environment.ReadConfigFile(secret) : document.Variable(variable));
@@ -225,7 +225,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>
-    /// Returns inline content. Content with a private key is treated as one secret, even if it contains other secrets.
+    /// Returns content that is written inline in the compose file. Content with a private key is treated as one secret, even if
+    /// it contains other secrets.
     /// </summary>
     private static string InlineContent(ComposeSection definition, YamlNode content) =>
         definition.Fill(content) is var expanded && PrivateKey().IsMatch(expanded)
@@ -253,17 +254,17 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
     private static partial Regex InvalidCharacters();
 
-    // Matches keys in PEM files and in Traefik's acme.json.
+    // Matches private keys in PEM files and in Traefik's acme.json.
     [GeneratedRegex(
         @"-----BEGIN [A-Z ]*PRIVATE KEY-----|""(PrivateKey|key)"": ?""[A-Za-z0-9+/=]{64}",
         RegexOptions.CultureInvariant
     )]
     private static partial Regex PrivateKey();
 
-    /// <summary>A file of a part.</summary>
+    /// <summary>A configuration file that is mounted into a part's container.</summary>
     /// <param name="RelativePath">The path within the part's files folder.</param>
-    /// <param name="Key">The key under which the content is written: text or template.</param>
-    /// <param name="Content">The content, or the path of a file that has it.</param>
+    /// <param name="Key">The component file key under which the content is written: 'text' or 'template'.</param>
+    /// <param name="Content">The file's content, or the path of a file that contains it.</param>
     /// <param name="Mount">The path in the container.</param>
     public sealed record File(string RelativePath, string Key, string Content, bool IsPath, string Mount, string Mode)
     {

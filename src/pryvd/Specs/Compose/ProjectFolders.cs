@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files only when they
-/// also share them in compose, and vice versa. After the project is edited, services find the same data as they would in compose.
+/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files exactly when
+/// they share them in compose. After the project is edited, services find the same data as they would in compose.
 /// </summary>
 internal sealed partial class ProjectFolders
 {
@@ -31,7 +31,7 @@ internal sealed partial class ProjectFolders
     /// <summary>The volumes and host paths that already had a data folder before this import.</summary>
     private readonly HashSet<string> _known;
 
-    /// <summary>The host folders and files that a service writes or has written.</summary>
+    /// <summary>The host folders and files that a service writes to now or wrote to in an earlier version.</summary>
     private readonly PathSet _written;
 
     /// <summary>
@@ -91,8 +91,8 @@ internal sealed partial class ProjectFolders
     }
 
     /// <summary>
-    /// Returns the folders that are nested in a volume in compose, but stored separately in the instance's data folder. Each
-    /// needs its own mount, unless another volume of the service covers its path.
+    /// Returns the host folders that lie inside this volume in compose, but have a separate data folder in pryvd. Each of them
+    /// needs an extra mount. A folder is omitted if another volume of the service covers its container path.
     /// </summary>
     public IEnumerable<(RecordedFolder Folder, string Target)> DisplacedIn(Service service, ServiceVolume volume)
     {
@@ -129,7 +129,7 @@ internal sealed partial class ProjectFolders
 
     /// <summary>
     /// Whether the volume contains static configuration that no service writes to. A writable mount of the whole project folder
-    /// does not count as writing, because it would cover every file in the project.
+    /// is ignored here. Otherwise every file in the project would count as written.
     /// </summary>
     public bool IsConfiguration(ServiceVolume volume) =>
         volume.IsConfiguration
@@ -140,18 +140,22 @@ internal sealed partial class ProjectFolders
         BelongsToMachine(volume) || (volume is { IsPath: true, IsFile: false, Source: ['/', ..] } && IsConfiguration(volume));
 
     /// <summary>
-    /// Whether a host mount exposes an old compose data location. That data is now stored in the instance's data folder.
+    /// Whether a host mount includes a location where compose stored the project's data. The files there become outdated, because
+    /// pryvd stores that data in the instance's data folder.
     /// </summary>
     public bool ShowsOldData(ServiceVolume volume) =>
         EngineVolumes().IsMatch(volume.Source)
         || _dataMounts.Exists(mount => ProjectPath.IsBelow(mount.Source, SourceOf(volume)));
 
-    /// <summary>Whether the volume is mounted at a path where programs only read provided files, such as /etc.</summary>
+    /// <summary>
+    /// Whether the volume is mounted at a container path that usually holds read-only configuration, such as /etc.
+    /// </summary>
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
 
     /// <summary>
-    /// Reports data folders that the current version writes to but the project no longer mounts. Their data is reported as
-    /// missing if a new folder may be their replacement. Call this after adding all volumes.
+    /// Reports the data folders that the current component version writes to but the edited project no longer mounts. If a new,
+    /// empty folder may have taken the place of such a folder, the data is reported as missing. Call this after adding all
+    /// volumes.
     /// </summary>
     public void NoteUnmounted(ComposeSection document)
     {
@@ -258,8 +262,8 @@ internal sealed partial class ProjectFolders
 
         Names.Add(source, PathOf(volume));
 
-        // Reuse an existing folder with this name if the project has no record. It belongs to the same volume, under a renamed
-        // service.
+        // If the cluster has no record of the project's folders, reuse an existing data folder with the same name. That folder
+        // belongs to the same volume; only the service was renamed.
         if (_environment.Record.Sources.Count == 0 && Existing.Describe(Names.All[source].Name) is { } existing)
         {
             Names.Set(source, existing);
@@ -273,7 +277,8 @@ internal sealed partial class ProjectFolders
 
     /// <summary>
     /// Returns the data folder name for an anonymous volume. As in compose, the volume reuses any data that the service had at
-    /// the same path. Otherwise it uses the part's private folder, which also stores volumes declared by the image.
+    /// the same container path. If there is none, the volume is stored in the part's private folder, along with the volumes that
+    /// the image declares.
     /// </summary>
     private string AnonymousName(Service service, ServiceVolume volume)
     {
@@ -292,7 +297,7 @@ internal sealed partial class ProjectFolders
 
     /// <summary>
     /// Guesses whether the program writes to a mounted file, based on the file's extension, content and location. A writable
-    /// mount alone is not evidence, because most such files are only read.
+    /// mount is not enough evidence, because most files that are mounted writable are only read.
     /// </summary>
     private bool IsWrittenFile(ServiceVolume volume)
     {
@@ -308,7 +313,7 @@ internal sealed partial class ProjectFolders
             || Array.Exists(WritableExtensions, ending => volume.Source.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>Returns the engine's name for a volume.</summary>
+    /// <summary>Returns the name that the container engine uses for a volume.</summary>
     private string EngineVolumeName(string volume)
     {
         var definition = _volumes.Child(volume);
@@ -317,7 +322,7 @@ internal sealed partial class ProjectFolders
             ?? (definition.IsTrue("external") ? volume : $"{_project}_{volume}");
     }
 
-    // Paths where programs read files that are provided to them.
+    // Matches container paths that usually hold read-only configuration, such as /etc.
     [GeneratedRegex(@"^/(etc|usr|docker-entrypoint[^/]*)/", RegexOptions.CultureInvariant)]
     private static partial Regex ConfigLocations();
 
@@ -350,7 +355,7 @@ internal sealed partial class ProjectFolders
         }
 
         /// <summary>Whether a path is in the set, or is an ancestor or descendant of a path in the set.</summary>
-        /// <param name="counts">Decides whether a folder in the set also matches its descendants.</param>
+        /// <param name="counts">Returns whether a folder in the set also overlaps the paths below it.</param>
         public bool Overlaps(string path, Func<string, bool> counts) =>
             _paths.Contains(path)
             || _above.Contains(path)

@@ -116,7 +116,8 @@ internal sealed partial record ProjectInfo(
     [GeneratedRegex("proxy|traefik|caddy", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Proxy();
 
-    // Matches the setting as an option, a variable or a configuration line.
+    // Matches Traefik's exposedByDefault=false setting, written as a command-line option, an environment variable or a
+    // configuration line.
     [GeneratedRegex(@"exposedbydefault\W{1,4}false", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex NotExposedByDefault();
 }

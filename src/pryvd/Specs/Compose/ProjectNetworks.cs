@@ -4,8 +4,8 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Converts the networks of a compose project. In pryvd all parts share one network, so the fixed addresses of only one compose
-/// network are preserved.
+/// Converts the networks of a compose project. In pryvd all parts share one network, so fixed IP addresses can be preserved for
+/// only one of the compose networks.
 /// </summary>
 /// <param name="networks">The compose file's top-level 'networks' section.</param>
 /// <param name="members">The services that have no special network mode.</param>
@@ -22,7 +22,7 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
                 .Where(item => item.Item3.Length > 0),
         ];
 
-    /// <summary>The network with the most fixed addresses, and its range; null if there is none.</summary>
+    /// <summary>The compose network with the most fixed IP addresses, and its subnet; null if there is none.</summary>
     private (string Name, string Range)? Main =>
         Fixed
             .GroupBy(item => item.Network)

@@ -49,8 +49,9 @@ internal sealed class ProjectPorts
     }
 
     /// <summary>
-    /// Drops port mappings that use different bind addresses than the port's first protocol. pryvd uses the same addresses for
-    /// all protocols of a port, so these mappings could be exposed more widely than intended.
+    /// Filters the mappings of one published port. In pryvd, all protocols of a port share the same bind addresses, which are
+    /// taken from the first protocol. Mappings of other protocols with different addresses are dropped, because they could be
+    /// exposed more widely than intended.
     /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {
@@ -165,7 +166,9 @@ internal sealed class ProjectPorts
             .First(candidate => _variables.Add(Variable(candidate)));
     }
 
-    /// <summary>Converts a port name to its variable name, which must be unique too.</summary>
+    /// <summary>
+    /// Converts a port name to the name of its environment variable. Variable names must be unique, like port names.
+    /// </summary>
     private static string Variable(string name) => name.ToUpperInvariant().Replace('-', '_');
 
     private sealed record NodePortMapping(
@@ -204,7 +207,8 @@ internal sealed class ProjectPorts
             }
             else if (Port.IsEphemeral)
             {
-                // Without a number on the node, the private network would close the port.
+                // Compose publishes this port on any free host port. Mark it as public, because the private network would
+                // otherwise block a port that has no fixed number on the node.
                 yield return ("public", "true");
             }
         }

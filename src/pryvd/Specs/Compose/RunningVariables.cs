@@ -113,14 +113,15 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
     }
 
     /// <summary>
-    /// Whether a running container's volume matches the text. Engines prefix volume names with the project name and report
-    /// absolute paths.
+    /// Whether a running container's volume matches a volume entry of the compose file. Container engines prefix volume names
+    /// with the project name, and report host paths as absolute paths.
     /// </summary>
     private static bool IsVolume(string has, string text, ComposeEnvironment environment) =>
         text is ['.', ..] ? has == environment.Absolute(text) : has.EndsWith($"_{text}", StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns the variable value for which the text expands to the actual string, or null if no such value exists.
+    /// Returns the value that the variable must have for the text to expand to the observed string. Returns null if no such value
+    /// exists.
     /// </summary>
     private static string? SolveVariable(string text, string variable, string actual)
     {
@@ -181,8 +182,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
             yield return (key, interpolator.Unfilled(service.Peek(key)), interpolator.Interpolate(service.Peek(key)));
         }
 
-        // Skip a port that consists of a single variable. The value cannot be inferred, because the engine adds its chosen host
-        // port to the reported text.
+        // Skip a port entry that consists only of a variable. The variable's value cannot be inferred, because the container
+        // engine reports the port together with the host port that it chose.
         foreach (
             var port in ((service.Peek("ports") as YamlList)?.Items.OfType<YamlText>() ?? []).Where(port =>
                 !ComposeInterpolator.IsVariable(interpolator.Unfilled(port))

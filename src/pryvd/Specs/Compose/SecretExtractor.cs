@@ -6,17 +6,19 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// Extracts passwords and keys from a compose file, its related files and the importing user's environment. Component files are
-/// shared and kept in git, so each secret is replaced with a cluster variable, and a note explains how to set it.
+/// shared and kept in git, so each secret is replaced with a cluster variable. A note tells the user how to set each variable.
 /// </summary>
 /// <param name="environment">Provides the secrets that the cluster already stores.</param>
 internal sealed partial class SecretExtractor(ComposeEnvironment environment)
 {
-    /// <summary>Shorter secrets are not searched for in general text, because they could match something else.</summary>
+    /// <summary>
+    /// Minimum length of a secret that is searched for in arbitrary text. A shorter secret could match unrelated text.
+    /// </summary>
     private const int MinSearchLength = 6;
 
     /// <summary>
-    /// Secrets of at least this length are matched anywhere in a text, even inside a word, if they mix letters with other
-    /// characters.
+    /// A secret of at least this length is matched anywhere in a text, even inside a word. This applies only if the secret mixes
+    /// letters with other characters.
     /// </summary>
     private const int MinUnambiguousLength = 8;
 
@@ -113,8 +115,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Returns the name of a cluster variable for a value that the import cannot read and that the user must set. Reuses the
-    /// variable of the current component version, if any. The name is reserved for this value.
+    /// Returns and reserves a cluster variable name for a value that the import cannot read, so the user must set it. If the
+    /// current component version already has a variable for this value, that variable is reused.
     /// </summary>
     public string KeyForMissingValue(string name)
     {
@@ -177,8 +179,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Returns the regular expression that finds a secret in text. A plain word matches only where a value is expected: alone, in
-    /// quotes, or after a separator or an option. A short or publicly used value matches only in the form -pWORD.
+    /// Returns the regular expression that finds a secret in text. A secret that is an ordinary word matches only where a value
+    /// is expected: alone, in quotes, or after a separator or an option. A secret that is short, or equals a non-secret value
+    /// such as a user name, matches only in the form -pSECRET.
     /// </summary>
     private string PatternFor(string value)
     {
@@ -231,11 +234,11 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     [GeneratedRegex("^(|true|false|yes|no|on|off|null|none|[01])$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Flag();
 
-    // Names of variables whose values are not secret and also appear elsewhere.
+    // Matches the names of variables that hold non-secret values, such as user, database and host names.
     [GeneratedRegex("(USER|NAME|LOGIN|DB|DATABASE|SCHEMA|HOST)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex PublicVariableName();
 
-    // The suffix that distinguishes different values of one name.
+    // Matches the numeric suffix that is added when several secrets have the same variable name.
     [GeneratedRegex("^(_[0-9]+)?$", RegexOptions.CultureInvariant)]
     private static partial Regex NumericSuffix();
 

@@ -11,7 +11,7 @@ internal static partial class SecretScanner
 {
     private const string Name = @"(?<name>[A-Za-z][\w.-]{0,63})";
 
-    // A quoted or unquoted value. Values that were already replaced with a variable do not match.
+    // Pattern for a quoted or unquoted value. Values that were already replaced with a variable do not match.
     private const string Quoted = """(?:"(?<value>[^"\n\ue000]+)"|'(?<value>[^'\n\ue000]+)'|""";
     private const string Word = Quoted + @"(?<value>(?>[^\s""'`,;&|<>()\ue000]+))(?!\ue000))";
 
@@ -58,7 +58,7 @@ internal static partial class SecretScanner
         && !Reference().IsMatch(value)
         && !NonSecretValue().IsMatch(value);
 
-    // A setting on its own line, as in YAML, TOML, INI and Redis configuration files.
+    // Matches a setting on its own line, as in YAML, TOML, INI and Redis configuration files.
     [GeneratedRegex(
         @"^[ \t]*(?:- )?[""']?(?:"
             + Name
@@ -69,7 +69,7 @@ internal static partial class SecretScanner
     )]
     private static partial Regex Line();
 
-    // NAME=VALUE, "name": "VALUE" and ['name'] = "VALUE".
+    // Matches assignments of the forms NAME=VALUE, "name": "VALUE" and ['name'] = "VALUE".
     [GeneratedRegex(@"(?<![\w.])" + Name + @"(?:=|[""']\]?[ \t]*[:=]>?[ \t]*(?=[""']))" + Word, RegexOptions.CultureInvariant)]
     private static partial Regex Assigned();
 
@@ -89,7 +89,7 @@ internal static partial class SecretScanner
     [GeneratedRegex("^[$%{<]", RegexOptions.CultureInvariant)]
     private static partial Regex Reference();
 
-    // Booleans, numbers, paths, other options and YAML syntax.
+    // Matches values that are not secrets: Booleans, numbers, paths, command-line options and YAML syntax.
     [GeneratedRegex(
         @"^(?:[-\[(*&!|>~@].*|(?:/[\w.-]+)+/?|true|false|yes|no|on|off|none|null|nil|required|optional|string|[0-9]{1,5})$",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase

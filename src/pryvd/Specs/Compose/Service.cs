@@ -19,7 +19,7 @@ internal sealed class Service(YamlText key, ComposeSection section)
     /// </summary>
     public required IReadOnlyList<string>? Entrypoint { get; init; }
 
-    /// <summary>Empty to use the image's command.</summary>
+    /// <summary>The service's command. Empty to use the image's command.</summary>
     public required IReadOnlyList<string> Command { get; init; }
 
     /// <summary>The entry point followed by the command.</summary>

@@ -14,7 +14,7 @@ public sealed record ServiceBuild(string Image, string Context, IReadOnlyList<st
     /// <summary>The service's target platform, such as linux/arm64. Null to use the nodes' platform.</summary>
     public string? Platform { get; init; }
 
-    /// <summary>A key that is equal for builds that produce the same image.</summary>
+    /// <summary>A key that identifies the build. Builds with equal keys produce the same image.</summary>
     public string Recipe => string.Join('\0', [Context, InlineDockerfile ?? "", Platform ?? "", .. Options]);
 
     /// <summary>Reads the 'build' key of a service. Returns null if the service has none.</summary>

@@ -50,7 +50,8 @@ internal sealed class ServiceGraph
     }
 
     /// <summary>
-    /// Replaces service host names in a setting with address variables, because the names do not resolve in pryvd.
+    /// Replaces the host names of compose services in a setting with variables that hold their addresses. The host names do not
+    /// resolve in pryvd.
     /// </summary>
     /// <param name="service">The service that has the setting. Its own address is always available.</param>
     /// <param name="setting">Name of the variable or option.</param>
@@ -87,7 +88,7 @@ internal sealed class ServiceGraph
     /// <summary>Returns the ports that a service declares and those that other services use to reach it.</summary>
     public IReadOnlyList<ServicePort> PortsOf(Service service) => _ports[service];
 
-    /// <summary>Returns the first earlier service that listens on the port, or null.</summary>
+    /// <summary>Returns the first service that comes before the given service and listens on the port, or null.</summary>
     public string? EarlierServiceOnPort(int port, Service service) =>
         _services
             .TakeWhile(other => other != service)
@@ -146,8 +147,8 @@ internal sealed class ServiceGraph
     }
 
     /// <summary>
-    /// Returns the services that this service uses although no setting contains their host names. The program may hard-code or
-    /// generate the names. One-off tasks are excluded.
+    /// Returns the services that this service uses even though its settings do not mention their host names. The program may
+    /// hard-code or generate the names. One-off tasks are excluded.
     /// </summary>
     public IReadOnlyList<string> ImplicitlyUsedBy(Service service) =>
         [
@@ -170,7 +171,7 @@ internal sealed class ServiceGraph
             .Select(found => _byHost.GetValueOrDefault(found.Host))
             .OfType<Service>();
 
-    /// <summary>Returns the port from the matching variable, such as DB_PORT for DB_HOST.</summary>
+    /// <summary>Returns the port from the variable that accompanies a host variable, such as DB_PORT for DB_HOST.</summary>
     private static int? CompanionPort(Service service, string setting) =>
         setting.IndexOf("HOST", StringComparison.Ordinal) is >= 0 and var at
         && int.TryParse(

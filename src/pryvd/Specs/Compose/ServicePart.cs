@@ -95,7 +95,8 @@ internal sealed class ServicePart(
             return;
         }
 
-        // If several services have the same name, compose resolves it to one of them at random.
+        // If several services share a host name, give the name to the first service only. Compose would resolve it to one of them
+        // at random.
         var links = all.SelectMany(other => other.Keys.Strings("links"))
             .Select(link => link.Split(':'))
             .Where(link => link.Length > 1 && link[0] == service.Name)

@@ -43,7 +43,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
                         )
                 )
                 .DistinctBy(port => (port.Number, port.Protocol, port.Published, port.Address))
-                // One port over the limit is enough to trigger the validation error.
+                // Take at most one port more than the limit allows, which is enough to trigger the validation error.
                 .Take(SpecLimits.Ports + 1),
         ];
 

@@ -62,8 +62,8 @@ internal static class ServiceReader
     }
 
     /// <summary>
-    /// Splits a command into arguments, and stores each argument that comes from a secret as a separate secret. Compose splits
-    /// after interpolation, so spaces and quotes in a secret can produce several arguments.
+    /// Splits a command into arguments as compose does, after interpolation. A secret that contains spaces or quotes can
+    /// therefore produce several arguments. Each such argument is stored as a separate secret.
     /// </summary>
     private static IReadOnlyList<string> WithSecretsSplit(ComposeSection service, string text, IReadOnlyList<string> arguments)
     {

@@ -56,7 +56,7 @@ internal static partial class ServiceResources
 
     private static string? Memory(ComposeSection from, string key) => from.Amount(key, ComposeUnits.Size, "a size");
 
-    /// <summary>-1 and 0 mean no limit.</summary>
+    /// <summary>Converts a process limit. Returns null for -1 and 0, which mean no limit.</summary>
     private static string? Tasks(string? pids) => pids is "0" or "-1" ? null : pids;
 
     public static void Constraints(ComposeSection deploy, ComponentFileWriter component)

@@ -107,7 +107,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     }
 
     /// <summary>Returns the note for a service that gets no route.</summary>
-    /// <param name="reason">The traffic that the service received in compose.</param>
+    /// <param name="reason">Describes the restricted traffic that the service received in compose.</param>
     public static string NoRouteAdvice(string reason) =>
         $"the service received {reason} in compose, but a route would admit all clients, so no route was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 

@@ -10,7 +10,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
 {
     private const string Tmpfs = "tmpfs";
 
-    /// <summary>No operating system supports longer paths.</summary>
+    /// <summary>Maximum path length. No operating system supports longer paths.</summary>
     private const int MaxPathLength = 4_096;
 
     private static readonly string[] Propagations = ["rshared", "shared", "rslave", "slave"];

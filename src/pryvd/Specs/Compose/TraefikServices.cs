@@ -60,6 +60,6 @@ internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
 }
 
 /// <summary>The destination of a Traefik router.</summary>
-/// <param name="Error">Why no route is possible, or empty.</param>
-/// <param name="Port">Null for the container's default port.</param>
+/// <param name="Error">The reason why no route can be created, or empty if there is no error.</param>
+/// <param name="Port">The destination port, or null for the container's default port.</param>
 internal sealed record TraefikBackend(string Error, int? Port = null, bool IsHttps = false);

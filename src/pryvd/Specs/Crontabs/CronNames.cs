@@ -5,8 +5,9 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Specs.Crontabs;
 
 /// <summary>
-/// Generates unique component names for crontab entries. For a package's crontab, the names start with the file name, because two
-/// crontabs may run the same program. A suffix avoids a collision with the package's service.
+/// Generates unique component names for crontab entries. For a crontab installed by a package, the names start with the crontab's
+/// file name, because two crontabs may run the same program. A suffix keeps these names distinct from the name of the package's
+/// service.
 /// </summary>
 /// <param name="file">The crontab's file name; empty for a user crontab and for /etc/crontab.</param>
 /// <param name="fallback">The name for a line in which no program is recognized.</param>

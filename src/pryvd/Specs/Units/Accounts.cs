@@ -15,7 +15,7 @@ internal sealed class Accounts(ComposeEnvironment environment)
             .DistinctBy(user => user.Name),
     ];
 
-    /// <summary>Returns null if the user is unknown.</summary>
+    /// <summary>Looks up a user account. Returns null if the user is unknown.</summary>
     /// <param name="user">A user name or uid.</param>
     public Account? Find(string user) =>
         _users.FirstOrDefault(known => known.Name == user) ?? _users.FirstOrDefault(known => known.Uid == user);

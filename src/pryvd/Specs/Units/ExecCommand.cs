@@ -63,7 +63,7 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
                 : Arguments.Select(Quoted)
         );
 
-    /// <summary>Returns the command as one line of a script that exits at the first failure.</summary>
+    /// <summary>Returns the command as one line of a shell script. The script is expected to exit when a command fails.</summary>
     public string ToScriptStep(UnitVariables variables) => ToShell(variables) + (MayFail ? " || :" : "");
 
     /// <summary>Expands an argument. A standalone variable is split into zero or more arguments.</summary>
@@ -72,7 +72,10 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
             ? variables.ExpandToArguments(argument[1..])
             : [BracedVariable().Replace(argument, match => match.Value == "$$" ? "$" : variables.Expand(match.Groups[1].Value))];
 
-    /// <summary>Quotes an argument for a shell. Secrets stay variables, so that they do not become part of the script.</summary>
+    /// <summary>
+    /// Quotes an argument for a shell. Secrets are written as variable references, so that their values do not appear in the
+    /// script.
+    /// </summary>
     private static IEnumerable<string> Quoted(string argument, UnitVariables variables) =>
         IsStandaloneVariable(argument) && variables.HasSecret(argument[1..])
             ? [argument]

@@ -10,8 +10,8 @@ internal static class MachineInfo
     private const string Release = "/etc/os-release";
 
     /// <summary>
-    /// Returns the value of a % specifier, or null if it is not a machine specifier. Values that the machine does not provide are
-    /// empty.
+    /// Returns the value of a systemd % specifier that describes the machine, or null for other specifiers. A value that is not
+    /// available on this machine is empty.
     /// </summary>
     public static string? ResolveSpecifier(char specifier, ComposeEnvironment environment) =>
         specifier switch

@@ -64,7 +64,9 @@ internal sealed class SystemdEnvironmentFile
         return _at;
     }
 
-    /// <summary>Returns null for a line without an equals sign, which is ignored.</summary>
+    /// <summary>
+    /// Reads the variable name of the current line. Returns null for a line without an equals sign, which is ignored.
+    /// </summary>
     private string? Name()
     {
         var start = _at;

@@ -3,7 +3,9 @@ namespace Pryvd.Specs.Units;
 /// <summary>Advice for systemd unit settings that have no equivalent in component files.</summary>
 internal static class UnitAdvice
 {
-    /// <summary>An asterisk matches the rest of a name. The first matching row is used.</summary>
+    /// <summary>
+    /// The advice for each setting name. An asterisk matches the rest of a name, and the first matching row is used.
+    /// </summary>
     private static readonly (string Keys, string? Advice)[] Table =
     [
         (

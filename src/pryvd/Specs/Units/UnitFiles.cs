@@ -154,7 +154,7 @@ public static class UnitFiles
             composeEnvironment
         );
 
-        // A unit that was not read from a file has no name, so it is named after its program.
+        // A unit that was not read from a file has no name, so name it after the program that it runs.
         var name = new UnitName(
             unit.EndsWith(Service, Ordinal)
                 ? unit

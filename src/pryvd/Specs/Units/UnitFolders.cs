@@ -8,7 +8,9 @@ internal static class UnitFolders
     private const StringComparison Ordinal = StringComparison.Ordinal;
     private const string Template = "@.";
 
-    /// <summary>A file in an earlier folder overrides one in a later folder.</summary>
+    /// <summary>
+    /// The folders in which systemd looks for units. A file in an earlier folder overrides one in a later folder.
+    /// </summary>
     private static readonly string[] SearchPath =
     [
         "/etc/systemd/system",
@@ -34,8 +36,8 @@ internal static class UnitFolders
             ).FirstOrDefault(isFile);
 
     /// <summary>
-    /// Returns the path of a companion unit, such as a service's timer. If the given file is installed, systemd's search path is
-    /// used; otherwise the file's own folder.
+    /// Returns the path of a related unit, such as a service's timer. If the given unit file is installed, systemd's search path
+    /// is searched. Otherwise only the file's own folder is searched.
     /// </summary>
     /// <param name="unit">Name of the companion unit.</param>
     /// <param name="file">Path of the unit being imported.</param>

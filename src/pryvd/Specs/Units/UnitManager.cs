@@ -3,17 +3,19 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Specs.Units;
 
 /// <summary>
-/// The systemd instance that runs a unit: the system manager, or a user manager whose units have that user's permissions and
-/// folders.
+/// The systemd manager that runs a unit: either the system manager or a user's manager. Units of a user's manager run with that
+/// user's permissions and folders.
 /// </summary>
-/// <param name="owner">The user of a user manager; null for the system manager.</param>
+/// <param name="owner">The user whose systemd manager runs the unit; null for the system manager.</param>
 internal sealed class UnitManager(Account? owner, Accounts accounts)
 {
     private static readonly Account RootUser = new(Accounts.Root, "0", "0", "/root", "/bin/sh");
 
     /// <summary>Determines the systemd manager from the location of the unit file.</summary>
     /// <param name="path">Absolute path of the unit file, as far as it is known.</param>
-    /// <param name="environment">Identifies the importing user, who is assumed to own system-wide user units.</param>
+    /// <param name="environment">
+    /// Identifies the user who runs the import. A user unit outside any home directory is assumed to belong to that user.
+    /// </param>
     public static UnitManager ForPath(string path, Accounts accounts, ComposeEnvironment environment) =>
         new(
             path.Contains("/systemd/user/", StringComparison.Ordinal)
@@ -22,14 +24,14 @@ internal sealed class UnitManager(Account? owner, Accounts accounts)
             accounts
         );
 
-    /// <summary>The user of a user manager; null for the system manager.</summary>
+    /// <summary>The user whose systemd manager runs the unit; null for the system manager.</summary>
     public Account? Owner => owner;
 
     public Account User => owner ?? RootUser;
 
     public string Group => owner is null ? Accounts.Root : accounts.GroupOf(owner);
 
-    /// <summary>The runtime directory, where programs find the user's bus and sockets.</summary>
+    /// <summary>The runtime directory, which contains the user's D-Bus socket and other sockets.</summary>
     public string RuntimeFolder => owner is null ? "/run" : $"/run/user/{owner.Uid}";
 
     /// <summary>Returns the folder for a % specifier, or null if it is not a folder specifier.</summary>

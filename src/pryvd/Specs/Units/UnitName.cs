@@ -13,8 +13,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
     private readonly string _stem = Paths.Stem(unit);
 
     /// <summary>
-    /// The component name, which cannot contain @. A template gets a suffix, so that <c>app@.service</c> does not collide with
-    /// <c>app.service</c>.
+    /// The component name for the unit, which cannot contain @. The name of a template unit gets a suffix, so that
+    /// <c>app@.service</c> does not collide with <c>app.service</c>.
     /// </summary>
     public string Component => InvalidCharacters().Replace(IsTemplate ? $"{_stem}instances" : _stem, "-").Trim('-', '.', '_');
 
@@ -27,7 +27,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
     private string Prefix => _stem.Split('@')[0];
 
     /// <summary>
-    /// The instance name. For a template, this is a placeholder for the instance number, which only the node knows.
+    /// The systemd instance name, which follows the @. For a template unit, this is a placeholder that the node later replaces
+    /// with the pryvd instance number.
     /// </summary>
     private string Instance
     {
@@ -69,7 +70,9 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
                         ?? match.Value,
                 });
 
-    /// <summary>Expands the specifiers in a text that systemd will parse again, so % is escaped as %%.</summary>
+    /// <summary>
+    /// Expands the % specifiers in a text that systemd will parse again. A literal % is therefore escaped as %%.
+    /// </summary>
     public string FillForUnit(string text, string file, Action<string> addNote) =>
         Specifier()
             .Replace(text, match =>
@@ -104,7 +107,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         };
 
     /// <summary>
-    /// Uses the node name variable if the host name equals the node name, so that the value stays correct on other nodes.
+    /// Returns the text for a host name specifier. If the host name equals the node name, the node name variable is used, so that
+    /// the value stays correct on other nodes.
     /// </summary>
     private string HostName(string name) =>
         name.Length == 0 || name == LocalNodeConstraint.NodeName(environment)
@@ -129,7 +133,10 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
 
     private static string LastOf(string prefix) => prefix[(prefix.LastIndexOf('-') + 1)..];
 
-    /// <summary>Reverses unit name escaping, which writes a slash as a dash and other characters like <c>\x2d</c>.</summary>
+    /// <summary>
+    /// Reverses systemd's unit name escaping, in which a slash becomes a dash and other special characters become sequences such
+    /// as <c>\x2d</c>.
+    /// </summary>
     private static string Unescaped(string name) =>
         Escape().Replace(name, match => match.Value == "-" ? "/" : $"{(char)Convert.ToByte(match.Value[2..], 16)}");
 

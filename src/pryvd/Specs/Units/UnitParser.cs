@@ -29,7 +29,8 @@ internal static partial class UnitParser
             {
                 source = path.Groups[1].Value;
 
-                // For a template instance, the text contains its template followed by the template's drop-ins.
+                // For an instance of a template unit, the text contains the template file followed by its drop-in files. All of
+                // these belong to the instance.
                 var isOfInstance =
                     UnitFolders.TemplateOf(unit) == NameOf(source)
                     && (settings.Count == fileStart || source.EndsWith(".conf", Ordinal));

@@ -41,7 +41,7 @@ internal sealed partial class UnitPassthrough(
         "KillMode",
     ];
 
-    /// <summary>Folder settings that resolve to different paths in a user manager than in the system manager.</summary>
+    /// <summary>Settings for folders whose paths differ between user units and system units.</summary>
     private static readonly Dictionary<string, char> Folders = new()
     {
         ["RuntimeDirectory"] = 't',
@@ -123,8 +123,8 @@ internal sealed partial class UnitPassthrough(
 
         if (unit.Text(WorkingDirectory) is null)
         {
-            // Set the working directory that systemd used. Otherwise the instance would start in its data folder and miss its
-            // existing files.
+            // Set the working directory that systemd used. Otherwise the instance would start in its pryvd data folder and would
+            // not find its existing files.
             yield return (WorkingDirectory, [manager.Owner?.Home ?? "/"]);
         }
 

@@ -20,7 +20,9 @@ internal static class UnitSections
     private static readonly string[] MovedKeys =
         "StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument".Split(' ');
 
-    /// <summary>Removes the settings that systemd ignores, with a note for each setting outside an extension section.</summary>
+    /// <summary>
+    /// Removes the settings that systemd ignores. Adds a note for each removed setting, unless it is in an extension section.
+    /// </summary>
     /// <param name="own">The section of the unit's type: Service or Timer.</param>
     public static List<UnitSetting> Effective(IEnumerable<UnitSetting> settings, string own, ImportNotes notes)
     {

@@ -87,7 +87,8 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     public void AddNote(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
 
     /// <summary>
-    /// Marks keys as unused although they were imported, so that the user still sees the note on how pryvd's behaviour differs.
+    /// Marks imported keys as unused again. The user is then shown their advice, which explains how pryvd's behaviour differs
+    /// from systemd's.
     /// </summary>
     public void MarkForAdvice(params string[] keys) => _taken.ExceptWith(keys);
 

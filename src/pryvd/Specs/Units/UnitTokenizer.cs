@@ -17,8 +17,8 @@ internal sealed class UnitTokenizer
     private readonly string _text;
 
     /// <summary>
-    /// Whether the text is the value of a variable used in a command. A backslash then only escapes the next character, and
-    /// quotes may be left unclosed.
+    /// Whether the text is the value of a variable that is used in a command. In such a value, a backslash only escapes the next
+    /// character, and quotes may be left unclosed.
     /// </summary>
     private readonly bool _isValue;
 

@@ -23,10 +23,10 @@ internal sealed class UnitUser
         Group = Account is null ? "" : accounts.GroupOf(Account);
     }
 
-    /// <summary>Null for root and for a dynamic user.</summary>
+    /// <summary>The user name. Null for root and for a user that systemd allocates (DynamicUser).</summary>
     public string? Name { get; }
 
-    /// <summary>Null if the account is unknown.</summary>
+    /// <summary>The user's entry in /etc/passwd, or null if the account is unknown.</summary>
     public Account? Account { get; }
 
     /// <summary>The user's primary group.</summary>

@@ -17,7 +17,8 @@ internal sealed class UnitVariables(
     public IReadOnlyDictionary<string, string> Own => own;
 
     /// <summary>
-    /// Whether the variable's value was copied into the command, so that changing the variable does not change the command.
+    /// Whether the variable's value was split into arguments and copied into the command. If so, changing the variable later does
+    /// not change the command.
     /// </summary>
     public bool IsSplit(string name) => _split.Contains(name);
 

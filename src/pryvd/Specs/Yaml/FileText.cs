@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Specs.Yaml;
 
 /// <summary>
-/// Decodes a user-written file: UTF-8, or UTF-16 as saved on Windows. A byte order mark is removed. Without one, UTF-16 is
-/// detected by the zero bytes in its first characters (YAML 1.2, section 5.2).
+/// Decodes a user-written file: UTF-8, or UTF-16 as saved on Windows. A byte order mark is removed. If there is no byte order
+/// mark, UTF-16 is detected by the zero bytes in the first characters (YAML 1.2, section 5.2).
 /// </summary>
 internal static class FileText
 {

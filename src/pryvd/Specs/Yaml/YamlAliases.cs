@@ -33,8 +33,8 @@ internal sealed class YamlAliases
     public (YamlNode Node, int Values)? Find(string anchor) => _anchors.TryGetValue(anchor, out var found) ? found : null;
 
     /// <summary>
-    /// Resolves a map's merge key. The map's own entries take precedence, then earlier sources. Returns null if a source is not a
-    /// map.
+    /// Resolves a map's merge key. The map's own entries take precedence over merged entries, and earlier merged maps take
+    /// precedence over later ones. Returns null if a merged value is not a map.
     /// </summary>
     public static YamlMap? Merged(YamlMap map)
     {

@@ -100,8 +100,8 @@ internal sealed class YamlParser(string text) : IParser
     }
 
     /// <summary>
-    /// Whether the character is a Unicode space that looks like YAML syntax: at either end of the value, after a colon, or after
-    /// a leading dash.
+    /// Whether the character is a special Unicode space in a position where YAML expects an ordinary space. These positions are
+    /// either end of the value, after a colon, and after a leading dash.
     /// </summary>
     private static bool IsMisplaced(string value, int at) =>
         IsLookalike(value[at]) && (at == 0 || at == value.Length - 1 || value[at - 1] == ':' || (at == 1 && value[0] == '-'));
@@ -110,8 +110,10 @@ internal sealed class YamlParser(string text) : IParser
     /// Looks for a tab or special space that probably caused a syntax error. Searches the error's line and the two adjacent
     /// lines.
     /// </summary>
-    /// <param name="isTab">Whether the cause is known to be a tab. In that case the error points at the enclosing map, so all
-    /// later lines are searched too.</param>
+    /// <param name="isTab">
+    /// Whether the cause is known to be a tab. The parser then reports the start of the enclosing map instead of the tab's line,
+    /// so all later lines are searched too.
+    /// </param>
     private YamlException? FindWhitespaceError(Mark fault, bool isTab)
     {
         var lines = Lines().Select((line, at) => (Text: line, Number: at + 1L)).SkipWhile(line => line.Number < fault.Line - 1);

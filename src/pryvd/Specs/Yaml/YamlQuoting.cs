@@ -42,11 +42,12 @@ internal static partial class YamlQuoting
         return quoted.Append('"').ToString();
     }
 
-    // A colon inside a word is safe in YAML 1.1 and 1.2 unless it could end a key.
+    // Matches a word that needs no quotes. A colon inside a word is safe in YAML 1.1 and 1.2, unless it could be read as the end
+    // of a key.
     [GeneratedRegex(@"^(-{1,2}|\.{0,2}/)?[A-Za-z_][A-Za-z0-9_./@=+-]*(:[A-Za-z0-9_./@=+-]+)*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Word();
 
-    // A number, or one with a unit, such as 30s or 256MiB.
+    // Matches a number with an optional unit, such as 30s or 256MiB.
     [GeneratedRegex(@"^(0|[1-9][0-9]{0,14})([A-Za-z]{1,3})?\z", RegexOptions.CultureInvariant)]
     private static partial Regex Number();
 

@@ -144,7 +144,7 @@ internal sealed class YamlTreeReader
     }
 
     /// <summary>
-    /// Reads an alias and counts all nodes that it expands to against the node limit, because a few aliases can expand to
+    /// Reads an alias. All nodes that the alias expands to count against the node limit, because a few aliases can expand to
     /// gigabytes.
     /// </summary>
     private YamlNode ReadAlias(AnchorAlias alias, SourcePosition at)

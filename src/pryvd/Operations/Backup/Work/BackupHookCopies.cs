@@ -14,7 +14,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriver driver)
 {
-    /// <summary>Disk space reserved for the log and the state of this node.</summary>
+    /// <summary>Disk space that must remain free for this node's Raft log and cluster state.</summary>
     private const long ReservedBytes = 256L << 20;
 
     private static readonly TimeSpan DeleteTimeout = TimeSpan.FromHours(1);

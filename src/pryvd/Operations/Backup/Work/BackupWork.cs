@@ -16,7 +16,7 @@ namespace Pryvd.Operations.Work;
 /// <param name="runner">Runs the processes that access the repository.</param>
 internal sealed class BackupWork(AgentContext context, BackupProcessRunner runner)
 {
-    /// <summary>Disk space that must remain free for this node's log and state.</summary>
+    /// <summary>Disk space that must remain free for this node's Raft log and cluster state.</summary>
     private const long ReservedBytes = 64L << 20;
 
     private readonly WriteFreezer _writes = new(context.Self.Paths, context.Hooks, context.Driver);
@@ -24,7 +24,10 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     public IEnumerable<WorkKind> Kinds => [runner.KindOf(JobWork.Save, SaveAsync), runner.KindOf(JobWork.Prune, PruneAsync)];
 
-    /// <summary>Periodically deletes the last-backup info files of instances that are no longer assigned to this node.</summary>
+    /// <summary>
+    /// Periodically deletes the files that describe an instance's last backup, if the instance is no longer assigned to this
+    /// node.
+    /// </summary>
     public PeriodicTask Cleanup => new("cleaning up after backups", TimeSpan.FromHours(1), () =>
         {
             var paths = context.Self.Paths;
@@ -41,7 +44,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     private string StateFolder => $"{context.Self.Paths.Data}/backup";
 
-    /// <summary>Thaws writes that were frozen for a job that ended while this node was down.</summary>
+    /// <summary>Resumes (thaws) writes that a job froze, if that job ended while this node was down.</summary>
     /// <param name="wanted">This node's current tasks.</param>
     /// <param name="cancel">Cancels the operation.</param>
     /// <returns>Messages about problems that an operator must fix.</returns>
@@ -79,7 +82,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             cancel
         );
 
-        // Writes must be thawed whatever the outcome.
+        // Wait for the backup without throwing, because frozen writes must be resumed even if it failed.
         await ((Task)saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var error = await CleanUpAsync(request);
         return error is null

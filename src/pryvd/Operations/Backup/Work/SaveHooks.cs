@@ -11,8 +11,8 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// The hooks that the backup process runs before and after backing up an instance, to freeze writes or to dump the data. The
-/// backup process runs the hooks without the daemon, so writes resume even if the daemon is down. The record is passed in the
-/// environment because hooks may contain secrets.
+/// backup process runs the hooks without the daemon, so writes resume even if the daemon is down. The daemon passes this record
+/// to the process in an environment variable, because hooks may contain secrets.
 /// </summary>
 /// <param name="Data">The daemon's data folder, which identifies the guard that runs the hooks.</param>
 /// <param name="Before">The hook that must succeed before anything is saved, or null.</param>
@@ -92,7 +92,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// Briefly pauses the instance's writes with the 'freeze' hook or, without that hook, by pausing all of its processes. Writes
     /// resume even after cancellation.
     /// </summary>
-    /// <param name="work">Finishes copying the files, and is cancelled at the pause limit.</param>
+    /// <param name="work">The function that finishes copying the files. It is cancelled when the pause limit is reached.</param>
     /// <returns>Why the copied files are not a consistent snapshot, or null if they are consistent.</returns>
     public async Task<string?> HoldAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
@@ -181,7 +181,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     private sealed partial class HookJsonContext : JsonSerializerContext;
 }
 
-/// <summary>Binds <see cref="SaveHooks"/> to a driver.</summary>
+/// <summary>Runs the hooks of a <see cref="SaveHooks"/> record with a given process driver.</summary>
 internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackupHooks
 {
     public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) =>

@@ -10,8 +10,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Freezes the writes of components during a backup (<see cref="SaveHooks"/>) and thaws them whether or not the backup succeeds.
-/// Each freeze is first recorded on disk, so it is found even if the process that froze the writes was killed.
+/// Freezes the writes of components during a backup (<see cref="SaveHooks"/>) and resumes them whether or not the backup
+/// succeeds. Each freeze is first recorded on disk, so that writes can be resumed even if the backup process is killed.
 /// </summary>
 internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver driver)
 {
@@ -27,7 +27,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
 
     /// <summary>Prepares the hooks for the process that backs up an instance.</summary>
     /// <param name="pauseLimit">Maximum time for which writes may be paused while a copy is finished.</param>
-    /// <returns>Null if the instance is not running, so nothing writes.</returns>
+    /// <returns>The hooks, or null if the instance is not running and therefore has no writes to freeze.</returns>
     /// <exception cref="WorkException">A hook could not be prepared.</exception>
     public async Task<SaveHooks?> PrepareAsync(Assignment assignment, TimeSpan pauseLimit, CancellationToken cancel)
     {
@@ -66,8 +66,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     }
 
     /// <summary>
-    /// Resumes an instance's frozen writes. This is needed after a restore, or if a backup process left the writes frozen. For a
-    /// stopped instance, this is postponed until it runs again.
+    /// Resumes an instance's frozen writes. This is needed after a restore, or if a backup process left the writes frozen. If the
+    /// instance is stopped, the writes are resumed when it runs again.
     /// </summary>
     /// <returns>A warning for the operator, or null.</returns>
     public async Task<string?> ThawIfFrozenAsync(Assignment assignment, CancellationToken cancel)
@@ -107,8 +107,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         {
             if (state.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != self)
             {
-                // Retain the pending thaw while the data folder exists, because a removed instance may be recreated with its data
-                // still frozen.
+                // Keep the record of the frozen writes as long as the data folder exists. A removed instance may be recreated,
+                // and its data would still be frozen.
                 if (!Directory.Exists(paths.Home(instance)))
                 {
                     _pendingThaws.Delete(instance);

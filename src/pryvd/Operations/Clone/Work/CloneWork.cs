@@ -9,14 +9,20 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The work of nodes that only clones and rehearsals need. The data is fetched and installed as for a restore.</summary>
+/// <summary>
+/// The node tasks that are specific to cloning a component and to testing an update on a clone. Fetching and installing the data
+/// uses the same tasks as a restore.
+/// </summary>
 internal sealed class CloneWork(AgentContext context)
 {
     private const int MaxOutputLines = 20;
     private const int MaxErrorBytes = 2_000;
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromHours(12);
 
-    /// <summary>Selects sockets, pipes that are shared with the original, and files with the ids of its processes.</summary>
+    /// <summary>
+    /// Arguments for 'find' that select the files tied to the original's running processes: sockets, hard-linked named pipes, PID
+    /// files and lock files.
+    /// </summary>
     private static readonly string[] RuntimeFiles = (
         "( -type s -o -type p -links +1 "
         + "-o -type f -size -2048c ( -name *.pid -o -name *.sock.lock -o -name .s.PGSQL.*.lock ) )"
@@ -25,13 +31,13 @@ internal sealed class CloneWork(AgentContext context)
     public IEnumerable<WorkKind> Kinds => [new(JobWork.Snapshot, SnapshotAsync), new(JobWork.CopyOutput, CopyOutputAsync)];
 
     /// <summary>
-    /// Deletes the files through which a clone would reach the running original. A program that finds a live process id in its
-    /// PID file refuses to start, or even stops that process.
+    /// Deletes the sockets, pipes and PID files through which a clone could reach the running original. A program that finds the
+    /// id of a running process in its PID file may refuse to start, or even stop that process.
     /// </summary>
     public Task RemoveRuntimeFilesAsync(string folder, CancellationToken cancel) =>
         RunAsync(["/usr/bin/find", folder, "-xdev", .. RuntimeFiles, "-delete"], cancel);
 
-    /// <returns>The id of the snapshot in the catalogue of copies.</returns>
+    /// <returns>The id under which the snapshot appears in the node's list of data copies.</returns>
     private async Task<string> SnapshotAsync(WorkRequest request, CancellationToken cancel)
     {
         var (state, paths) = (context.Session.Store.Read().State, context.Self.Paths);
@@ -60,7 +66,8 @@ internal sealed class CloneWork(AgentContext context)
     }
 
     /// <summary>
-    /// Copies the last output of the release hook, and after a failure also of the programs, to the job's output.
+    /// Copies the last log lines of the release hook to the job's output. After a failure, also copies the last log lines of the
+    /// instance's programs.
     /// </summary>
     private async Task<string> CopyOutputAsync(WorkRequest request, CancellationToken cancel)
     {
@@ -72,7 +79,7 @@ internal sealed class CloneWork(AgentContext context)
             var reader = new LogReader(context.Self.Paths.LogsOf(program), TimeProvider.System);
             await foreach (var batch in reader.ReadAsync(MaxOutputLines, follow: false, after: null, cancel))
             {
-                // An earlier rehearsal of the component wrote to the same files.
+                // Skip older lines, because an earlier trial update of the component wrote to the same log files.
                 foreach (var line in batch.Lines.Where(line => line.TimeMs >= request.Job.StartedMs && line.Stream != "pryvd"))
                 {
                     output.Report($"{program}: {line.Text.ToStringUtf8()}");

@@ -9,10 +9,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies the home of a running instance as it is at one point in time. The guard runs this as a process of its own, because the
-/// daemon may not set all modes of files.
+/// Takes a point-in-time copy of a running instance's data folder. The guard runs this code in a separate process, because the
+/// daemon is not allowed to set all file permission bits.
 /// </summary>
-/// <param name="pauseLimit">How long the instance may be paused for the last pass.</param>
+/// <param name="pauseLimit">How long the instance may be paused while the last changes are copied.</param>
 internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit)
 {
     /// <summary>The hidden command that runs this class.</summary>
@@ -34,7 +34,8 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
 
         DurableFile.CreateFolder(folder);
 
-        // With this date no file is old enough to be hard-linked. A clone must not share any file with its original.
+        // Passing the Unix epoch disables hard links, because only files older than that date are linked. A clone must not share
+        // any file with its original.
         var tree = new TreeCopy(paths.Home(instance), folder, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch);
         await using var driver = new GuardDriver(paths.Data);
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
@@ -65,7 +66,7 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
         }
     }
 
-    /// <returns>False if the instance resumed before the pass was complete.</returns>
+    /// <returns>False if the instance resumed before the remaining changes were copied.</returns>
     private async Task<bool> TryCopyWhilePausedAsync(GuardDriver driver, TreeCopy tree, CancellationToken cancel)
     {
         var pause = await driver.FreezeAsync(instance, pauseLimit, cancel)

@@ -8,7 +8,7 @@ namespace Pryvd.Operations.Work;
 /// <summary>Converts the input and output of an exec session to and from chunks of a stream between nodes.</summary>
 internal static class ExecChunks
 {
-    /// <summary>The stream kind that the opening message requests.</summary>
+    /// <summary>The stream name that a caller sends in its first message to request an exec session.</summary>
     public const string Name = "program";
 
     private const int MaxChunkBytes = 256 << 10;

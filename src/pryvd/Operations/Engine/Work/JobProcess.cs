@@ -133,7 +133,7 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
                 ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                 ["HOME"] = "/root",
 
-                // The command has no terminal, so it must not prompt.
+                // The command has no terminal, so it must not prompt for input.
                 ["DEBIAN_FRONTEND"] = "noninteractive",
                 [InstanceVariables.Node] = node,
                 ["PRYVD_JOB"] = request.Job.Id.ToString(CultureInfo.InvariantCulture),

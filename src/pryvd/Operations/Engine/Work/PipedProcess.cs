@@ -21,8 +21,8 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
     private const int MaxStderrTailLength = 300;
 
     /// <summary>
-    /// Maximum length of buffered standard error. The buffer must hold the whole value of a variable, so that the value is
-    /// redacted completely.
+    /// Maximum length of buffered standard error. The buffer must be able to hold the whole value of a variable, or a secret in
+    /// the output could not be redacted completely.
     /// </summary>
     private const int MaxBufferedLength = 8_192;
 
@@ -67,7 +67,8 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
         await using var output = new AnonymousPipeServerStream(PipeDirection.In);
         await using var errors = new AnonymousPipeServerStream(PipeDirection.In);
 
-        // Get the handles first, so that the process's end of a pipe stays open even if our end is closed early.
+        // Get the child process's pipe handles first, so that its end of each pipe stays open even if this daemon closes the
+        // other end early.
         var request = CreateRequest(input, output, errors);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var feeding = CancelOnFailureAsync(FeedAsync(input, feed, lifetime.Token), lifetime);
@@ -104,7 +105,7 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
         }
     }
 
-    /// <summary>Opens the process's end of a pipe, for a process that is a child of this daemon.</summary>
+    /// <summary>Opens the child's end of a pipe. Used when the process runs as a direct child of this daemon.</summary>
     private static AnonymousPipeClientStream ClientEnd(AnonymousPipeServerStream pipe) =>
         new(pipe.CanWrite ? PipeDirection.In : PipeDirection.Out, pipe.ClientSafePipeHandle);
 

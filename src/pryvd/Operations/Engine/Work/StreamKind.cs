@@ -15,7 +15,8 @@ namespace Pryvd.Operations.Work;
 internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationToken, Task<BoundedCommand>> BuildCommand)
 {
     /// <summary>
-    /// Whether the stream requires an open job. If not, the job id is just a number that distinguishes the stream from others.
+    /// Whether the stream can be opened only for a running job. If false, the job id in the request serves only to distinguish
+    /// the stream from other streams.
     /// </summary>
     public bool IsForJobs { get; init; } = true;
 

@@ -59,7 +59,7 @@ internal sealed class StreamServer(
 
         if (opening.What == ExecChunks.Name && agent is { Context.Session: { } session })
         {
-            // Callers on a read-only node may not run commands, no matter how they reached this port.
+            // Reject commands from callers on a read-only node, no matter how they reached this port.
             var callerNode = session.Store.Read().State.Nodes.Find(new NodeId(node));
             if (callerNode?.MayOperate() == false)
             {

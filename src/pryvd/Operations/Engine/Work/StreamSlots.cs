@@ -3,8 +3,8 @@ using Grpc.Core;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Limits the number of open streams on this node. Only one stream per job and purpose is allowed: a new stream cancels the
-/// previous stream, whose caller is assumed to have disconnected.
+/// Limits the number of open streams on this node. Only one stream is allowed per job and purpose. A new stream cancels the
+/// previous one, whose caller is assumed to have disconnected.
 /// </summary>
 internal sealed class StreamSlots
 {

@@ -19,7 +19,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// If the time between two cleanups exceeds this, the cluster time has jumped or this node was not running.
+    /// If more time than this passes between two cleanups, either the cluster time has jumped or this node was not running.
     /// </summary>
     private static readonly TimeSpan MaxCleanupGap = TimeSpan.FromHours(1);
 
@@ -41,8 +41,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
-    /// Runs the loop until cancelled. Job tasks that have already started continue. The loop must not await slow operations,
-    /// because an instance may be paused until its job's next task starts.
+    /// Runs the polling loop until cancelled. Job tasks that have already started continue after cancellation. The loop must not
+    /// await slow operations, because a job may keep an instance paused until the loop starts the job's next task.
     /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -81,7 +81,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         }
     }
 
-    /// <summary>Waits for one poll interval, or returns early if a job changes while any job is open.</summary>
+    /// <summary>Waits for one poll interval. While any job is open, returns early as soon as a job changes.</summary>
     private async Task WaitForChangeAsync(ImmutableSortedDictionary<long, Job> known, CancellationToken cancel)
     {
         var isBusy = known.Values.Any(job => job.IsOpen);
@@ -135,7 +135,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
 
         _cleanedAt = now;
 
-        // Record the last-used timestamp only after a leader has been heard from. Before that, the cluster time is unknown.
+        // Record the disk's last-used timestamp only after this node has heard from a leader. Before that, the cluster time is
+        // unknown.
         if (context.Session.LeaderSilence is not null && Directory.Exists(context.Self.Paths.Homes))
         {
             context.Session.Context.RecordHomesInUse(now.ToUnixTimeMilliseconds(), LastUsedIntervalMs);

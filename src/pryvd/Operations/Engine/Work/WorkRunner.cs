@@ -50,8 +50,8 @@ internal sealed class WorkRunner(
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
-                // Check the set of running tasks before the journal. A finished task is written to the journal before it is
-                // removed from that set.
+                // Check the set of running tasks before checking the journal. A finished task is written to the journal before it
+                // leaves the set, so this order cannot start a task twice.
                 var lifetime = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
                 _ = Task.Run(() => RunAsync(job, work, lifetime, shutdown), CancellationToken.None);
             }
@@ -129,8 +129,8 @@ internal sealed class WorkRunner(
     private WorkKind? KindOf(JobWork work) => kinds.FirstOrDefault(kind => kind.Action == work.Action);
 
     /// <summary>
-    /// Records a job task's state on disk, with the boot id from when the task first started. A failed write is retried until it
-    /// succeeds, for example after disk space is freed.
+    /// Records a job task's state on disk, together with the machine's boot id from when the task first started. A failed write
+    /// is retried until it succeeds, for example after disk space is freed.
     /// </summary>
     private async Task PersistAsync(JobWork work, WorkState state, string detail, CancellationToken shutdown)
     {
@@ -163,7 +163,7 @@ internal sealed class WorkRunner(
         }
         catch (ObjectDisposedException)
         {
-            // The work has already finished.
+            // The task has already finished.
         }
     }
 }

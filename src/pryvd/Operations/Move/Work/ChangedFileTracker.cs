@@ -6,18 +6,19 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Detects files that changed on the source node after they were copied, and marks them so that rsync reads them again. It
-/// compares the source node's file lists before each pass. Rsync alone misses two cases. It skips a replaced file with the same
-/// size and time ('tar x', 'cp -p'). It also writes through hard links that are now separate files on the source node.
+/// Detects files that changed on the source node after they were copied, and marks them so that rsync reads them again. Changes
+/// are found by comparing the source node's file lists before each copy pass. Rsync alone gets two cases wrong. It skips a
+/// replaced file that has the same size and modification time (as after 'tar x' or 'cp -p'). It also overwrites all hard links of
+/// a copied file, even if they have become separate files on the source node.
 /// </summary>
 /// <param name="folder">The destination folder.</param>
 /// <param name="lists">Folder for the file lists. The lists survive a daemon restart but not a reboot, because a power failure
 /// can lose copied data.</param>
 internal sealed class ChangedFileTracker(IDriver? driver, string folder, string lists, SourceReader source)
 {
-    // A script that marks changed files by setting a modification time that no original file has. If a file has several hard
-    // links, all but one are deleted: rsync recreates them without sending the file again. Only paths returned by 'find' are
-    // touched, so symlinks cannot lead outside the folder.
+    // A script that marks changed files for rsync by giving them a modification time that no source file has. If a file has
+    // several hard links, all but one are deleted; rsync recreates them without sending the file again. The script touches only
+    // paths returned by 'find', so it cannot follow a symlink out of the folder.
     private const string Script = """
         cd "$1"
         lists=$2
@@ -85,8 +86,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         await requireFreeSpace();
         if (standby.Complete is { } complete)
         {
-            // Copy the standby's directory tree instead of moving it, because it is the standby's only tree. That is the case if
-            // no data changed after the first standby sync.
+            // The standby has only one directory tree, so copy the tree instead of moving it. This happens if no data has changed
+            // since the first standby sync.
             await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
             File.Copy(
                 File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path,
@@ -96,7 +97,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         }
     }
 
-    /// <summary>Marks the changed files for the next pass.</summary>
+    /// <summary>Marks the changed files so that the next rsync pass copies them again.</summary>
     /// <param name="all">Marks every file, so that all data on both nodes is compared.</param>
     /// <param name="isLive">Whether files may vanish while they are listed.</param>
     /// <param name="retryTimeout">How long to retry after a lost connection.</param>
@@ -134,12 +135,12 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     }
 
     /// <summary>
-    /// Stores the current file list as the baseline after a complete pass. Files that were being moved during the listing are
-    /// checked again later.
+    /// Saves the current file list after a complete copy pass, as the baseline for detecting later changes. Files that were being
+    /// renamed while the list was created are checked again later.
     /// </summary>
     public void CommitList() => File.Move(CurrentList, PreviousList, overwrite: true);
 
-    /// <summary>Makes the next check read all files again.</summary>
+    /// <summary>Forgets which files have been verified, so that the next verification reads all files again.</summary>
     public void ForgetChecks()
     {
         CreateFolder();

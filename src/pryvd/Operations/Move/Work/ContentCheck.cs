@@ -32,7 +32,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
         """;
 
     /// <summary>
-    /// A modification time that no source file has. Setting this time on a copied file makes rsync read the file again.
+    /// Access and modification times (seconds and nanoseconds each) that no source file has. Setting them on a copied file makes
+    /// rsync read the file again.
     /// </summary>
     private static readonly long[] StaleTimes = [987_654, 321_000_000, 987_654, 321_000_000];
 
@@ -117,8 +118,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     }
 
     /// <summary>
-    /// Whether the path is skipped during verification. The home marker file is always skipped, because the source daemon may
-    /// rewrite it at any time.
+    /// Whether the path is skipped during verification. The data folder's marker file is always skipped, because the source
+    /// daemon may rewrite it at any time.
     /// </summary>
     private bool IsExcluded(string path)
     {

@@ -69,8 +69,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
 
     /// <summary>
     /// Makes one attempt to transfer the files. Old rsync versions corrupt existing files in sparse mode
-    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with those versions the last pass is non-sparse. If the instance is
-    /// running, a sparse pass runs before it to create the holes.
+    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with those versions the attempt ends with a non-sparse rsync run. If the
+    /// instance is running, a sparse run comes first to create the holes.
     /// </summary>
     private async Task<RsyncResult> AttemptAsync(bool isLive, CancellationToken cancel)
     {
@@ -131,7 +131,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// Runs the rsync process. If the guard exits, rsync is killed too and can be retried after the guard restarts.
+    /// Runs the rsync process. If the guard exits, rsync is killed too, and the transfer can be retried after the guard restarts.
     /// </summary>
     private async Task<PipedProcessExit> RunAsync(BoundedCommand command, CancellationToken lifetime, CancellationToken cancel)
     {

@@ -55,7 +55,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
         _reportedAt = clock.GetTimestamp();
     }
 
-    /// <summary>Reports how much has been copied, unless the last line is recent.</summary>
+    /// <summary>Writes a progress line with the amount copied so far, unless one was written recently.</summary>
     /// <param name="expectedBytes">The estimated total, or 0 if it is unknown.</param>
     public void ReportCopied(long bytes, long expectedBytes, TimeSpan elapsed)
     {

@@ -21,7 +21,7 @@ internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
     private static readonly TimeSpan FinalRetryTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Copies the data in repeated passes while the instance is running.</summary>
-    /// <param name="verify">Also compares files that a standby refresh or an earlier attempt has already verified.</param>
+    /// <param name="verify">If true, also verifies files that a standby sync or an earlier attempt has already verified.</param>
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task CopyLiveAsync(bool verify, CancellationToken cancel)
     {
@@ -55,7 +55,7 @@ internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
         }
     }
 
-    /// <summary>Makes the final pass after the instance has stopped.</summary>
+    /// <summary>Copies the remaining changes after the instance has stopped.</summary>
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task CopyFinalAsync(CancellationToken cancel)
     {

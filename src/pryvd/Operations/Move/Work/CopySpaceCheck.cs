@@ -7,7 +7,7 @@ namespace Pryvd.Operations.Work;
 /// <summary>Checks whether this node has enough disk space for an instance's data from another node.</summary>
 internal static class CopySpaceCheck
 {
-    /// <summary>Disk space reserved for the log and the state of this node.</summary>
+    /// <summary>Disk space that must remain free for this node's Raft log and cluster state.</summary>
     private const long ReservedBytes = 256L << 20;
 
     /// <summary>Whether the disk that contains the folder has enough free space to duplicate the folder.</summary>

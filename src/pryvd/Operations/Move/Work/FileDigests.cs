@@ -10,9 +10,9 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Computes digests of file contents for <see cref="ContentCheck"/>. Requests and answers are zero-terminated records. A request
-/// is <see cref="Live"/> or <see cref="Stopped"/>, followed by records of a file list ("INODE CTIME PATH"). Each answer is a
-/// digest, a space and the requested record. Empty records keep the connection alive.
+/// Computes digests of file contents for <see cref="ContentCheck"/>. The protocol uses null-terminated records. A request starts
+/// with the mode, <see cref="Live"/> or <see cref="Stopped"/>, followed by one "INODE CTIME PATH" record per file. Each answer is
+/// a digest, a space and the file's record. Empty records keep the connection alive.
 /// </summary>
 internal static class FileDigests
 {
@@ -67,8 +67,9 @@ internal static class FileDigests
                 WriteRecord(writer, $"{digest} {records.Current}");
             }
 
-            // Whether the open file is unchanged since it was listed. While the instance runs, files on other file systems are
-            // skipped. Those file systems are not flushed before copying, so ctime may not reflect a memory-mapped write.
+            // Whether the open file is unchanged since it was listed. While the instance runs, files on a different file system
+            // than the data folder are skipped. Those file systems are not flushed before copying, so a file's ctime may not
+            // reflect a memory-mapped write.
             bool IsAsListed(SafeFileHandle open)
             {
                 var entry = DiskFolder.StatHandle(open);

@@ -30,7 +30,9 @@ internal sealed record HomeCopy(string Executable, string Folder)
     /// <summary>Paths that are copied by other means, relative to the folder and with a leading slash.</summary>
     public IReadOnlyList<string> Excludes { get; init; } = [];
 
-    /// <summary>A file of null-terminated rsync patterns for the only paths to copy, or null to copy everything.</summary>
+    /// <summary>
+    /// Path of a file with null-terminated rsync patterns. Only matching paths are copied. If null, everything is copied.
+    /// </summary>
     public string? IncludeFile { get; init; }
 
     /// <summary>Whether sequences of zero bytes are written as holes in sparse files.</summary>
@@ -40,8 +42,8 @@ internal sealed record HomeCopy(string Executable, string Folder)
     public bool SetsTimes { get; init; } = true;
 
     /// <summary>
-    /// Builds the command for an exact copy. Links are copied and never followed. Files are updated in place, since they are not
-    /// in use yet, so an interrupted copy resumes and a small change to a large file is cheap.
+    /// Builds the rsync command for an exact copy. Links are copied and never followed. Files are updated in place, which is safe
+    /// because they are not in use yet. This lets an interrupted copy resume, and makes a small change to a large file cheap.
     /// </summary>
     /// <param name="up">Path of the pipe from rsync to the source node.</param>
     /// <param name="down">Path of the pipe from the source node to rsync.</param>

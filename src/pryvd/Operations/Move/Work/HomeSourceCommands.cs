@@ -7,15 +7,16 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The commands that this node runs to serve the home of an instance to another node.</summary>
-/// <param name="Folder">The home.</param>
+/// <summary>The commands that this node runs to send an instance's data folder to another node.</summary>
+/// <param name="Folder">Path of the instance's data folder.</param>
 /// <param name="ConfigPath">Path of the configuration file for rsync.</param>
 internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
 {
     private const string Variable = HotSource.Variable;
     private const string ClockVariable = "PRYVD_HOME_CLOCK";
 
-    // The folder is passed in the environment, so that its name cannot be parsed as a setting.
+    // The rsync server configuration. The folder path is passed in an environment variable, so that it cannot be parsed as a
+    // setting.
     private const string ServerConfig = $"""
         use chroot = yes
         reverse lookup = no
@@ -30,9 +31,9 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
 
         """;
 
-    // Lists each file's inode, ctime and path. On in-memory file systems all files count as changed, because memory-mapped writes
-    // do not update ctime there. The script then waits for the file system clock to advance, so that later changes get a newer
-    // ctime.
+    // A script that lists each file's inode, ctime and path. On in-memory file systems all files count as changed, because
+    // memory-mapped writes do not update ctime there. After listing, the script waits for the file system clock to advance, so
+    // that later changes get a newer ctime.
     private const string ListFiles = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -44,8 +45,9 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         exit $code
         """;
 
-    // A script that lists all files and folders except the data folder's marker file, which every scan touches to read the file
-    // system clock. If the instance is paused, the script keeps running until the caller closes the stream, which ends the pause.
+    // A script that lists all files and folders. It omits the data folder's marker file, because every scan touches that file to
+    // read the file system clock. If the instance is paused, the script keeps running until the caller closes the stream. Closing
+    // the stream ends the pause.
     private const string ListEntries = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -62,7 +64,7 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     /// <summary>Like <see cref="Entries"/>, but the instance is paused for as long as the stream is open.</summary>
     public const string PausedEntries = "standby-held";
 
-    /// <summary>Prefix of the last record of an entry list. The exit code follows it.</summary>
+    /// <summary>The prefix of the last record in a file list. The exit code of the listing follows the prefix.</summary>
     public const string EndOfEntries = "end";
 
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
@@ -76,8 +78,8 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     /// </summary>
     public string ClockFile { get; init; } = $"{Folder}/{HomeMarker.FileName}";
 
-    /// <summary>Reports the disk usage of the home.</summary>
-    /// <exception cref="IOException">The home cannot be read.</exception>
+    /// <summary>Returns the command that reports the disk usage of the instance's data folder.</summary>
+    /// <exception cref="IOException">The data folder cannot be read.</exception>
     public BoundedCommand Size() => CommandOf("/bin/echo", DirectoryTree.Size(Folder).ToString(CultureInfo.InvariantCulture));
 
     /// <summary>
@@ -109,7 +111,8 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     }
 
     /// <summary>
-    /// Runs rsync as a read-only server, chrooted to the home. The client learns nothing else about this machine.
+    /// Returns the command that runs rsync as a read-only server, chrooted to the instance's data folder. The client can see
+    /// nothing else on this machine.
     /// </summary>
     /// <param name="rsync">Path of the executable.</param>
     /// <param name="isLive">Whether files may change while they are copied.</param>

@@ -6,7 +6,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Serves the home of an instance to the node that the instance is moving to.</summary>
+/// <summary>Sends an instance's data folder to the node that the instance is moving to.</summary>
 internal static class HomeStream
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -26,7 +26,7 @@ internal static class HomeStream
         )
     );
 
-    /// <summary>Lists the change time of each file.</summary>
+    /// <summary>The stream that lists the change time of each file.</summary>
     public static readonly StreamKind Files = new(HomeCopy.Files, (request, cancel) =>
         WhenStoppedAsync(request, home => home.Files(), cancel)
     );
@@ -36,7 +36,7 @@ internal static class HomeStream
         WhenStoppedAsync(request, home => home.Digests(GuardLauncher.OwnCommand), cancel)
     );
 
-    /// <summary>Reports the disk usage of the home.</summary>
+    /// <summary>The stream that reports the disk usage of the instance's data folder.</summary>
     public static readonly StreamKind Size = new(HomeCopy.Size, (request, cancel) =>
     {
         _ = Rsync.Find(request.Context.Self.Name);

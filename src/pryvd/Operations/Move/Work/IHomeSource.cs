@@ -3,7 +3,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The node from which a home is copied.</summary>
+/// <summary>The node from which an instance's data folder is copied.</summary>
 internal interface IHomeSource
 {
     string Name { get; }
@@ -17,7 +17,9 @@ internal interface IHomeSource
 }
 
 /// <summary>The result of a process on the source node.</summary>
-/// <param name="Failure">The error that left the result unknown. Null if the process exited or was cancelled.</param>
+/// <param name="Failure">
+/// The RPC error that prevented learning the process's result. Null if the process exited or was cancelled.
+/// </param>
 /// <param name="Exit">The exit status, or null if the process was cancelled or the connection failed.</param>
 internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)
 {

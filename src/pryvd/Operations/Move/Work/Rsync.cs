@@ -4,7 +4,7 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Locates rsync, which is used to copy homes.</summary>
+/// <summary>Locates rsync, which is used to copy the data folders of instances.</summary>
 internal static partial class Rsync
 {
     public const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

@@ -7,13 +7,18 @@ namespace Pryvd.Operations.Work;
 /// <param name="Source">Name of the source node.</param>
 internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, string Source)
 {
-    /// <summary>Some files could not be read or written, for example because one was truncated during the copy.</summary>
+    /// <summary>
+    /// Rsync exit code: some files could not be read or written, for example because one was truncated during the copy.
+    /// </summary>
     private const int Partial = 23;
 
-    /// <summary>Rsync lost track of its file list, which happens when one of several hard links of a file vanishes.</summary>
+    /// <summary>
+    /// Rsync exit code: protocol error. It occurs when one of several hard links to a file vanishes, which makes rsync's file
+    /// list inconsistent.
+    /// </summary>
     private const int ProtocolError = 2;
 
-    /// <summary>A file vanished while it was being read.</summary>
+    /// <summary>Rsync exit code: a file vanished while it was being read.</summary>
     private const int Vanished = 24;
 
     /// <summary>Rsync exit code: an rsync subprocess died.</summary>

@@ -5,7 +5,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Reads information about a home from the source node, retrying after network failures.</summary>
+/// <summary>Reads information about an instance's data folder from the source node, retrying after network failures.</summary>
 internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);

@@ -25,7 +25,7 @@ internal sealed class CopyFetch(AgentContext parts)
     public static readonly IReadOnlyList<StreamKind> Streams = StreamsOf(StreamPrefix, Offer);
 
     /// <summary>Creates the stream types that the source node must serve for <see cref="TransferAsync"/>.</summary>
-    /// <param name="offer">Validates the request and returns the folder to serve.</param>
+    /// <param name="offer">Validates the request and returns the folder to send.</param>
     public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
         [
             new(prefix + HomeCopy.Module, (request, cancel) =>
@@ -105,7 +105,10 @@ internal sealed class CopyFetch(AgentContext parts)
         return $"from node {from.Name}";
     }
 
-    /// <summary>A snapshot that the job took for a clone on this node is not needed again, so it is moved.</summary>
+    /// <summary>
+    /// Moves a snapshot that the clone job took on this node into the staging folder. Moving is enough because the snapshot is
+    /// not needed again.
+    /// </summary>
     private string TakeSnapshot(Job job, DataCopy snapshot, InstanceId instance)
     {
         var folder = parts.Self.Paths.Staging(instance, job.Id);
@@ -135,7 +138,8 @@ internal sealed class CopyFetch(AgentContext parts)
     }
 
     /// <summary>
-    /// Returns the copy that a job fetches for an instance, or null if it is missing, unusable or belongs to another instance.
+    /// Returns the data copy from which the job restores or clones an instance. Returns null if the copy is missing, unusable or
+    /// belongs to another instance.
     /// </summary>
     private static DataCopy? Find(AgentContext parts, Job job, CopySource source, InstanceId instance) =>
         CopyCatalog

@@ -49,8 +49,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
         {
-            // Use the current time as the data's timestamp only if the folder holds the instance's current data. Otherwise the
-            // timestamp comes from the files.
+            // Record when the replaced data was last in use. If the folder holds the instance's current data, that is now.
+            // Otherwise pass 0, so that the time is taken from the files.
             var nowMs = now.ToUnixTimeMilliseconds();
             var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
             CopyStore.Retire(

@@ -77,10 +77,10 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             return $"it is not the data of {origin.First}";
         }
 
-        // The backup may have been taken on another node, with other owner ids.
+        // Fix the file owners, because the backup may come from another node with different user and group ids.
         await Task.Run(() => OwnershipMapper.Remap(folder, assignment), cancel);
 
-        // A hook that runs in a container cannot see this folder.
+        // Skip the check if the hook runs in a container, because the container cannot see the staging folder.
         var hookAssignment = PartAssignments.ForHook(assignment, HookNames.CheckRestore);
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.CheckRestore) || hookAssignment.Spec.Image is not null)
         {
@@ -117,7 +117,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                         break;
                     default:
                         // Record that the current data folder contains no data of removed users. Do this before replacing the
-                        // folder, because a rollback may bring it back.
+                        // folder, because a rollback may put the same folder back in use.
                         _removedUsers.TryMarkClean(assignment.Instance);
                         homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
                         return

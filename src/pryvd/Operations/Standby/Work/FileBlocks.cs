@@ -11,7 +11,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class FileBlocks
 {
-    /// <summary>The page size that databases typically write.</summary>
+    /// <summary>The size of the compared blocks. It equals the page size that databases typically write.</summary>
     private const int BlockBytes = 8 << 10;
 
     private const int ChunkBytes = 1 << 20;
@@ -40,8 +40,10 @@ internal static class FileBlocks
     /// <summary>Finds the blocks in which a file differs from another file.</summary>
     /// <param name="file">The file to read. Concurrent writes are detected by the next comparison.</param>
     /// <param name="otherHashes">The block hashes of the other file.</param>
-    /// <param name="changed">Receives the offset and content of each differing range, from several threads. Zero blocks beyond
-    /// the end of the other file do not count as different.</param>
+    /// <param name="changed">
+    /// Called from several threads with the offset and content of each differing range. All-zero blocks beyond the end of the
+    /// other file do not count as different.
+    /// </param>
     /// <returns>The block hashes of this file. They also describe the other file once the differences are applied.</returns>
     public static ulong[] Compare(
         SafeFileHandle file,

@@ -17,7 +17,7 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
     private static readonly byte[] TrailerPrefix = Encoding.ASCII.GetBytes($"{HomeSourceCommands.EndOfEntries} ");
 
     /// <summary>Pauses the processes and returns once the file list is complete.</summary>
-    /// <param name="source">The node that has the home.</param>
+    /// <param name="source">The node that stores the instance's data folder.</param>
     /// <param name="file">The path to write the list to.</param>
     /// <param name="cancel">Resumes the processes.</param>
     /// <exception cref="WorkException">The processes cannot be paused, or the files cannot be listed.</exception>

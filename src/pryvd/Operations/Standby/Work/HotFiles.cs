@@ -10,21 +10,21 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Synchronizes large, constantly changing files, such as database files, block by block. Rsync would exceed the pause limit,
-/// because it reads such a file in full on each node in turn. Instead, this node sends its block hashes, and the source node
-/// replies with the blocks that differ. This repeats while the instance runs and once more during the pause, so rsync then finds
-/// the files unchanged.
+/// because it reads the whole file first on one node and then on the other. Instead, this node sends its block hashes, and the
+/// source node replies with the blocks that differ. This exchange repeats while the instance runs, and once more while it is
+/// paused. Rsync then finds the files up to date and skips them.
 /// </summary>
 internal sealed class HotFiles : IAsyncDisposable
 {
     /// <summary>Name of the stream that runs <see cref="HotSource"/> on the other node.</summary>
     public const string Name = "standby-blocks";
 
-    /// <summary>Minimum size of a file that is synchronized this way.</summary>
+    /// <summary>Minimum size of a file that is synchronized block by block.</summary>
     public const long MinFileBytes = 16 << 20;
 
     /// <summary>
-    /// Block-level synchronization is used only if the large files total at least this factor times the minimum file size. Below
-    /// that, rsync is fast enough.
+    /// Block-level synchronization is used only if the total size of the large files is at least this many times the minimum file
+    /// size. Below that, rsync is fast enough.
     /// </summary>
     private const int MinTotalFactor = 8;
 
@@ -37,8 +37,8 @@ internal sealed class HotFiles : IAsyncDisposable
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Size of a block header, which holds the file number, offset and length. A length of zero marks a file's final record: the
-    /// offset is then the file's size, and the modification time follows.
+    /// Size of a block header, which holds the file number, offset and length. A length of zero marks a file's final record. In
+    /// that record, the offset field holds the file's size, and the modification time follows the header.
     /// </summary>
     private const int HeaderBytes = 16;
 
@@ -66,7 +66,7 @@ internal sealed class HotFiles : IAsyncDisposable
     /// <summary>Sends the local block hashes to the source node and fetches the blocks that differ.</summary>
     /// <param name="source">The node that stores the instance's data.</param>
     /// <param name="tree">The local directory tree to update.</param>
-    /// <param name="names">Recently changed files, encoded with one character per byte.</param>
+    /// <param name="names">The names of recently changed files, with each byte of a name stored as one character.</param>
     /// <param name="minFileBytes">Smaller files are left to rsync.</param>
     /// <returns>Null if block-level synchronization is not worthwhile or not possible. Rsync then copies everything.</returns>
     public static async Task<HotFiles?> StartAsync(
@@ -222,7 +222,9 @@ internal sealed class HotFiles : IAsyncDisposable
     }
 
     /// <param name="file">Null if the file no longer exists.</param>
-    /// <param name="at">The offset of the block, or the length of the file if the block length is zero.</param>
+    /// <param name="at">
+    /// The offset of the block. In a file's final record, which has a block length of zero, this is the file's size.
+    /// </param>
     /// <param name="length">The length of the block.</param>
     private async Task ApplyRecordAsync(SafeFileHandle? file, long at, int length, CancellationToken cancel)
     {

@@ -21,7 +21,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
     /// </summary>
     public const string Variable = "PRYVD_HOME_TO_READ";
 
-    /// <summary>Sent instead of a file number to mark the end.</summary>
+    /// <summary>The value sent in place of a file number to mark the end of a list.</summary>
     public const int End = -1;
 
     private const int BufferBytes = 1 << 20;

@@ -6,7 +6,7 @@ using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Pauses the processes of an instance for the last pass of a snapshot.</summary>
+/// <summary>Pauses the processes of an instance while the last changes are copied into a snapshot.</summary>
 /// <param name="runningLimit">Maximum time for which the instance may be paused if it is running.</param>
 internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpan runningLimit, string home)
 {

@@ -45,19 +45,22 @@ internal sealed class RsyncRound(
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Extra time for the other node to report its result.</summary>
+    /// <summary>Extra time beyond the pause limit for the source node to report its result.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     private readonly StandbyChangeTracker _files = new(driver, folder, source);
 
-    /// <summary>Whether to write a new standby tree and mark it complete even if no files have changed.</summary>
+    /// <summary>
+    /// Whether to write a new directory tree for the standby and mark it complete, even if no files have changed.
+    /// </summary>
     public bool IsForced { get; init; }
 
     /// <summary>Minimum size in bytes of a file that counts as large.</summary>
     public long MinHotFileBytes { get; init; } = HotFiles.MinFileBytes;
 
     /// <summary>
-    /// File list size in bytes from which a data folder counts as having many files. 4 MiB are about 50,000 files.
+    /// A data folder counts as having many files if its file list has at least this many bytes. A list of 4 MiB holds about
+    /// 50,000 files.
     /// </summary>
     public required long LargeListBytes { get; init; }
 

@@ -12,8 +12,9 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The process that sends or receives a snapshot over its standard streams. The guard runs it, because the daemon's sandbox
-/// forbids device files, setuid bits and some attributes. Its last line of standard error is the result or the error.
+/// The process that sends or receives a snapshot over its standard streams. The guard runs this process, because the daemon's
+/// sandbox cannot create device files, setuid bits and some attributes. The process writes its result or error as the last line
+/// of standard error.
 /// </summary>
 /// <param name="Executable">The command that starts this program.</param>
 internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
@@ -35,12 +36,14 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
 
     public static SnapshotProcess Own => new(GuardLauncher.OwnCommand);
 
-    /// <summary>Sends a snapshot of an instance's home.</summary>
+    /// <summary>Returns the command that sends a snapshot of an instance's data folder.</summary>
     /// <param name="pauseLimit">Maximum time for which the instance may be paused while it runs.</param>
     public BoundedCommand Send(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit) =>
         Command(SendMode, paths.Data, $"{instance}", Text((long)pauseLimit.TotalMilliseconds));
 
-    /// <summary>Sends one pass of a move. The instance is not paused.</summary>
+    /// <summary>
+    /// Returns the command that sends the data for one copy pass of an instance move. The instance is not paused.
+    /// </summary>
     /// <param name="isFinal">Whether the instance has stopped.</param>
     /// <param name="bytesPerSecond">The rate limit, or 0 for none.</param>
     public BoundedCommand SendForMove(string home, SourceState state, bool isFinal, long bytesPerSecond) =>
@@ -49,7 +52,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     /// <summary>Receives a snapshot into an existing folder, without flushing it.</summary>
     public BoundedCommand Receive(string folder, string manifest) => Command(ReceiveMode, folder, manifest);
 
-    /// <summary>Receives a snapshot into a tree of a standby; see <see cref="StandbyReceiver"/>.</summary>
+    /// <summary>
+    /// Returns the command that receives a snapshot into one of a standby's directory trees; see <see cref="StandbyReceiver"/>.
+    /// </summary>
     public BoundedCommand ReceiveStandby(StandbyFolder folder, string tree, bool isForced) =>
         Command(StandbyMode, folder.Path, tree, isForced.ToString());
 
@@ -141,7 +146,8 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
             ["LC_ALL"] = "C",
             ["DOTNET_EnableDiagnostics"] = "0",
 
-            // Limit the process to half of the machine's memory (in hexadecimal), leaving the rest for the instances.
+            // Limit the process to half of the machine's memory, leaving the rest for the instances. The limit is written in
+            // hexadecimal.
             ["DOTNET_GCHeapHardLimitPercent"] = "32",
         };
         return new BoundedCommand([.. Executable, Verb, .. arguments], environment, "/") { Timeout = MaxRunTime };

@@ -10,7 +10,7 @@ namespace Pryvd.Operations.Work;
 /// <summary>Whether a failed transfer is worth retrying.</summary>
 internal enum TransferFailure
 {
-    /// <summary>The source refused, or the disk is full.</summary>
+    /// <summary>The source node rejected the request, or the disk is full.</summary>
     Permanent,
 
     /// <summary>The connection broke, or the source node is down.</summary>
@@ -28,7 +28,9 @@ internal sealed class TransferException(TransferFailure kind, string message) : 
 
 /// <summary>Connects a receiving <see cref="SnapshotProcess"/> on this node to the sending one on another node.</summary>
 /// <param name="driver">Runs the process. If null, it runs as a child of this daemon.</param>
-/// <param name="stream">The name of the source's stream. A change of the protocol needs new names.</param>
+/// <param name="stream">
+/// The name of the stream to open on the source node. If the transfer protocol changes, the streams must get new names.
+/// </param>
 internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, string stream)
 {
     private const int BufferBytes = 1 << 20;
@@ -41,7 +43,7 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
     /// <summary>Time for the sender to report its own result after the receiver has failed.</summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Called with the size of each piece that arrives.</summary>
+    /// <summary>Called with the size of each chunk of data that arrives.</summary>
     public Action<long> OnReceived { get; init; } = _ => { };
 
     /// <param name="folder">A folder on the receiver's disk. The transfer stops before that disk is full.</param>
@@ -56,7 +58,8 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
         var remote = ConnectAsync(up.Reader, down.Writer, lifetime.Token);
         try
         {
-            // The receiver may scan its files for a long time, so it starts only when the sender has answered.
+            // Start the receiver only after the sender has answered, because the receiver may spend a long time scanning its
+            // files.
             var first = await down.Reader.ReadAsync(lifetime.Token);
             var hasAnswered = !first.Buffer.IsEmpty;
             down.Reader.AdvanceTo(first.Buffer.Start);
@@ -70,7 +73,7 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
                 );
             }
 
-            // A sender that has finished may still be saving its state.
+            // If the receiver succeeded, wait for the sender without a timeout, because the sender may still be saving its state.
             lifetime.CancelAfter(local is { ExitCode: 0 } ? Timeout.InfiniteTimeSpan : ExitTimeout);
             var draining = FeedAsync(down.Reader, Stream.Null, lifetime.Token);
             await draining.ConfigureAwait(local is { ExitCode: 0 } ? default : ConfigureAwaitOptions.SuppressThrowing);

@@ -12,8 +12,8 @@ namespace Pryvd.Operations.Work;
 internal static class SourceStates
 {
     /// <summary>
-    /// Maximum age of the reference data saved from the last snapshot. The age is limited because overwritten data uses disk
-    /// space while it is referenced.
+    /// Maximum age of the reference copy of the data that is kept from the last snapshot. The age is limited because the
+    /// reference copy keeps overwritten data on disk.
     /// </summary>
     private static readonly TimeSpan MaxReferenceAge = TimeSpan.FromHours(1);
 

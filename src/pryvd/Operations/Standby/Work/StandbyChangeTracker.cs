@@ -22,17 +22,17 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     /// <summary>Maximum total size of the names that are kept in memory.</summary>
     private const int MaxNameBytes = 4 << 20;
 
-    // Lists the local files, then finds the local files that are missing from the source's list. Such files existed at the source
-    // only briefly during copying.
+    // A script that lists the local files and finds those that are missing from the source node's file list. These files existed
+    // on the source node only briefly while the data was being copied.
     private const string ScanScript = """
         cd "$1"
         find . -mindepth 1 ! -path ./.pryvd-home -printf '%p\0' | sort -z >"$2/here"
         cut -z -d ' ' -f 3- "$2/before" | sort -z | comm -z -23 "$2/here" - >"$2/more"
         """;
 
-    // Collects the new, deleted and changed paths, plus their hard links, because rsync links only files that it transfers
-    // together. Each collected file gets a modification time that no source file has, so that rsync does not skip it. Extra hard
-    // links are deleted, because they may now be separate files at the source.
+    // A script that collects the new, deleted and changed paths for rsync. It includes their hard links, because rsync links only
+    // files that it transfers together. Each collected file gets a modification time that no source file has, so that rsync does
+    // not skip it. Extra hard links are deleted, because they may now be separate files on the source node.
     private const string MarkScript = """
         cd "$1"
         if [ "$3" != all ]; then
@@ -49,11 +49,15 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
 
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(12);
 
-    /// <summary>Whether a file list from the tree's last synchronization exists to compare against.</summary>
+    /// <summary>
+    /// Whether the file list from the last sync of this directory tree exists, so that changes can be found by comparing against
+    /// it.
+    /// </summary>
     private bool _hasBaseline;
 
     /// <summary>
-    /// Whether an earlier standby refresh was interrupted after modifying the tree. If so, one full scan is needed.
+    /// Whether an earlier standby refresh was interrupted after it had modified the directory tree. If so, one full scan is
+    /// needed.
     /// </summary>
     private bool _isInterrupted;
 
@@ -62,7 +66,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
 
     private string PreviousList => $"{folder.Work}/before";
 
-    /// <summary>The paths most recently marked as changed, encoded with one character per byte.</summary>
+    /// <summary>The paths most recently marked as changed, with each byte of a path stored as one character.</summary>
     public IReadOnlySet<string> Marked { get; private set; } = new HashSet<string>();
 
     /// <summary>
@@ -132,7 +136,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         }
     }
 
-    /// <summary>Marks the changed files for the next pass.</summary>
+    /// <summary>Marks the changed files so that the next rsync pass copies them again.</summary>
     /// <exception cref="WorkException">The changed files could not be determined.</exception>
     public async Task MarkChangedAsync(string tree, CancellationToken cancel)
     {
@@ -141,8 +145,8 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         IncludeFile = _hasBaseline && !_isInterrupted && names.AsSpan().Count((byte)0) <= MaxNames ? $"{folder.Work}/only" : null;
         if (IncludeFile is not null)
         {
-            // Always include the home marker file, which identifies the instance that owns the data. The file lists omit this
-            // file.
+            // Always include the data folder's marker file, which identifies the instance that owns the data. The file lists omit
+            // this file.
             await File.WriteAllBytesAsync(IncludeFile, NamePatterns.Build([.. names, .. Marker]), cancel);
         }
 
@@ -160,7 +164,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         }
     }
 
-    /// <summary>Makes the current list the baseline after a complete pass.</summary>
+    /// <summary>Saves the current file list after a complete copy pass, as the baseline for detecting later changes.</summary>
     public async Task CommitListAsync(string tree, CancellationToken cancel)
     {
         File.Move(CurrentList, PreviousList, overwrite: true);
@@ -168,15 +172,19 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         await RunAsync(ScanScript, [folder.TreeOf(tree), folder.Work], cancel);
     }
 
-    /// <summary>The file in which <see cref="ContentCheck"/> lists the verified files of a tree.</summary>
+    /// <summary>
+    /// Returns the path of the file in which <see cref="ContentCheck"/> lists the verified files of a standby directory tree.
+    /// </summary>
     public static string CheckedList(StandbyFolder standby, string tree) => $"{standby.Work}/{tree}.checked";
 
     /// <summary>
-    /// Verifies the copied files that are unchanged at the source since the last listing. If the source node is unreachable, the
-    /// tree is accepted without verification, because it may contain the last writes of a failed machine. A later refresh
-    /// verifies the tree.
+    /// Verifies the copied files that are unchanged on the source node since the last listing. If the source node is unreachable,
+    /// the copy is accepted without verification, because it may contain the last writes of a failed machine. A later standby
+    /// refresh verifies the copy.
     /// </summary>
-    /// <exception cref="WorkException">The tree differs from the source. The next refresh repairs the tree.</exception>
+    /// <exception cref="WorkException">
+    /// The copied files differ from the source. The next standby refresh repairs them.
+    /// </exception>
     public async Task CheckAsync(string tree, CancellationToken cancel)
     {
         var check = new ContentCheck(
@@ -200,7 +208,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         (await check.CompareAsync(cancel)).RequireEqual(source.Name);
     }
 
-    /// <summary>Records that the tree is complete and flushed to disk.</summary>
+    /// <summary>Records that the standby's directory tree is complete and flushed to disk.</summary>
     public void Finish(string tree)
     {
         DurableFile.Flush(CurrentList);

@@ -22,11 +22,11 @@ internal readonly record struct ReceivedSnapshot(bool IsNew, SnapshotTiming Timi
 }
 
 /// <summary>
-/// Receives a snapshot into a standby directory tree. The tree is first updated locally from the last finished tree, so each
-/// change crosses the network only once. The finished tree is never modified.
+/// Receives a snapshot into one of a standby's directory trees. That tree is first brought up to date locally from the last
+/// completed tree, so each change crosses the network only once. The completed tree is never modified.
 /// </summary>
 /// <param name="tree">The directory tree to write.</param>
-/// <param name="isForced">Whether to write the tree even if nothing has changed.</param>
+/// <param name="isForced">Whether to write the directory tree even if nothing has changed.</param>
 internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool isForced)
 {
     private TreeReplica? _target;
@@ -37,8 +37,11 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     /// </summary>
     private string AheadFlag => $"{folder.Work}/{tree}.ahead";
 
-    /// <summary>Receives, verifies and flushes the tree. The caller then records it as complete.</summary>
-    /// <exception cref="IOException">The tree is not a complete snapshot.</exception>
+    /// <summary>
+    /// Receives the snapshot into the directory tree, verifies it and flushes it to disk. The caller then records the tree as
+    /// complete.
+    /// </summary>
+    /// <exception cref="IOException">The received directory tree is not a complete snapshot.</exception>
     public ReceivedSnapshot Run(Stream input, Stream output)
     {
         using var standbyLock = LockFile.TryAcquire($"{folder.Work}/lock", out _)
@@ -90,7 +93,8 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     {
         MountTable.RequireNoMount(folder.TreeOf(tree));
 
-        // Invalidate the tree's file lists. They are about to become outdated, and rsync-based refreshes rely on them.
+        // Invalidate the file lists of this directory tree, because it is about to change. Otherwise a later rsync-based refresh
+        // would rely on outdated lists.
         _ = folder.Open(tree);
         File.Delete(StandbyChangeTracker.CheckedList(folder, tree));
         DurableFile.Delete(folder.FilesOf(tree));
@@ -139,8 +143,8 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     {
         DurableFile.FlushAll(folder.TreeOf(tree));
 
-        // Write an empty file list to mark the tree as intact. Because the list is empty, a later rsync from this tree compares
-        // all files.
+        // Write an empty file list to mark the directory tree as intact. A later rsync-based refresh finds no entries in the
+        // list, so it compares all files.
         File.WriteAllBytes(folder.FilesOf(tree), []);
         File.Delete(folder.TouchedOf(tree));
         File.Delete(AheadFlag);

@@ -20,12 +20,14 @@ internal sealed class StandbyRound(
 {
     public Action<string> ReportWarning { get; init; } = _ => { };
 
-    /// <summary>Whether to write a new standby tree and mark it complete even if no files have changed.</summary>
+    /// <summary>
+    /// Whether to write a new directory tree for the standby and mark it complete, even if no files have changed.
+    /// </summary>
     public bool IsForced { get; init; }
 
     /// <summary>
-    /// The instance's data history, read before the refresh starts. The history's lineage and term are stored with the finished
-    /// standby.
+    /// The instance's data history, read before the refresh starts. Its Lineage and StandbyTerm values are stored with the
+    /// finished standby, so that an outdated standby can be recognized later.
     /// </summary>
     public DataHistory History { get; init; } = DataHistory.None;
 
@@ -38,7 +40,7 @@ internal sealed class StandbyRound(
     public long LargeListBytes { get; init; } = 4 << 20;
 
     /// <summary>Refreshes the standby.</summary>
-    /// <returns>The complete standby tree after the refresh.</returns>
+    /// <returns>The standby's complete directory tree after the refresh.</returns>
     /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
     /// <exception cref="IOException">A disk operation failed. The previous standby is still complete.</exception>
     public async Task<CompleteCopy> RunAsync(CancellationToken cancel)

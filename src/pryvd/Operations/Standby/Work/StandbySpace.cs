@@ -19,8 +19,8 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
     private string FullFlag => $"{folder.Work}/disk-full";
 
     /// <summary>
-    /// Runs the writing phase of a standby refresh and cleans up if the disk fills. The tree must not be the complete standby or
-    /// the pre-update snapshot.
+    /// Runs the writing phase of a standby refresh and cleans up if the disk fills. The cleanup deletes the given directory tree,
+    /// so it must not be the complete standby or the pre-update snapshot.
     /// </summary>
     /// <exception cref="WorkException">The refresh failed, or there is still not enough free space.</exception>
     public async Task<CompleteCopy> RunAsync(string tree, Func<Task<CompleteCopy>> round, CancellationToken cancel)
@@ -52,7 +52,8 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
     }
 
     /// <summary>
-    /// Deletes an unfinished tree. The file list is deleted first, so that the next refresh does not trust a partly deleted tree.
+    /// Deletes an unfinished directory tree. Its file list is deleted first, so that the next refresh does not trust a partly
+    /// deleted tree.
     /// </summary>
     private void Discard(string tree)
     {

@@ -51,7 +51,7 @@ internal static class StandbyStream
         var pauseLimit = StandbySchedule.MaxHold(request.State, isRunning: true);
         return SnapshotProcess.Own.Send(request.Context.Self.Paths, instance, pauseLimit) with { Release = ConfirmAsync };
 
-        // The instance may have left this node or lost its data while the snapshot was being sent.
+        // Checks after the transfer that the instance has not left this node or lost its data while the snapshot was being sent.
         Task<(int ExitCode, string LastWords)> ConfirmAsync()
         {
             _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
@@ -77,8 +77,8 @@ internal static class StandbyStream
     }
 
     /// <summary>
-    /// Writes the last-used timestamp to the data disk before a standby refresh completes. A standby with a later snapshot time
-    /// than this timestamp is therefore newer than the disk.
+    /// Writes the last-used timestamp to the data disk before a standby refresh completes. If a standby's snapshot time is ever
+    /// later than the timestamp on the disk, the disk must hold older data than the standby.
     /// </summary>
     private static void RecordUse(StreamRequest request, long sinceOpeningMs = 0) =>
         request.Context.Session.Context.RecordHomesInUse(

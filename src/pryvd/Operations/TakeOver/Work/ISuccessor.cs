@@ -1,7 +1,8 @@
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The cluster component that replaces a compose project. Failures are thrown as exceptions with a message for the operator.
+/// The cluster component that replaces a compose project. The methods report failures by throwing exceptions with a message for
+/// the operator.
 /// </summary>
 internal interface ISuccessor
 {
@@ -13,7 +14,10 @@ internal interface ISuccessor
     /// </summary>
     Task ApplyAsync();
 
-    /// <summary>Starts the component immediately. The caller must first unblock the instance's data folder.</summary>
+    /// <summary>
+    /// Starts the component immediately. The caller must first clear the marker in the data folder that prevents the instance
+    /// from starting.
+    /// </summary>
     Task StartAsync();
 
     Task WaitUntilHealthyAsync();

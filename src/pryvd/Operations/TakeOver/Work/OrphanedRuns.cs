@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Stops an instance's processes that still run under the guard after the daemon has died. The instance's data folder is blocked,
-/// so a restarted daemon does not start the processes again.
+/// Stops an instance's processes that are still running under the guard after the daemon has died. A marker in the instance's
+/// data folder prevents a restarted daemon from starting them again.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class OrphanedRuns(string data, InstanceId instance)

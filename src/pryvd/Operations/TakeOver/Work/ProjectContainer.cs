@@ -4,8 +4,12 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>The original state of a compose project's container, recorded so that it can be restored.</summary>
 /// <param name="Service">The service name in the compose file.</param>
-/// <param name="Wave">Containers with a lower number start earlier and stop later.</param>
-/// <param name="WasRunning">Containers that were not running are left alone.</param>
+/// <param name="Wave">
+/// The container's position in the start order. Containers with a lower number start earlier and stop later.
+/// </param>
+/// <param name="WasRunning">
+/// Whether the container was running. Containers that were not running are neither stopped nor restarted.
+/// </param>
 /// <param name="Restart">The restart policy, as the engine names it.</param>
 /// <param name="Retries">The retry count of the policy <c>on-failure</c>.</param>
 internal sealed record ProjectContainer(
@@ -42,8 +46,8 @@ internal sealed record ProjectContainer(
         var dependencies = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var item in all)
         {
-            // Infer dependencies from the creation order. podman-compose does not record a container's dependencies, but creates
-            // them before the container.
+            // Infer dependencies from the order in which the containers were created. podman-compose does not record
+            // dependencies, but it creates a container's dependencies before the container itself.
             dependencies.TryAdd(
                 ServiceOf(item),
                 LabelOf(item, DependsOnLabel) is { } dependsOn

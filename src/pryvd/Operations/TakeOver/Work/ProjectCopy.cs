@@ -13,7 +13,7 @@ namespace Pryvd.Operations.Work;
 internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string home, string work, Action<string> report)
     : IDisposable
 {
-    /// <summary>Disk space reserved for the log and the state of this node.</summary>
+    /// <summary>Disk space that must remain free for this node's Raft log and cluster state.</summary>
     private const long ReservedBytes = 256L << 20;
 
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -49,7 +49,9 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
 
     public void Dispose() => _copies.ForEach(copy => copy.Progress.Dispose());
 
-    /// <summary>A single file is copied only after the project has stopped writing to it.</summary>
+    /// <summary>
+    /// Copies a mount that is a single file. This is done only after the project has stopped writing to the file.
+    /// </summary>
     private void CopyFile(ProjectFolder file)
     {
         var (target, stat) = (

@@ -76,7 +76,9 @@ internal sealed class ProjectEngine(Engine engine)
         List().Any(item => ProjectOf(item) == project && item.GetProperty("State").GetString() == "running");
 
     /// <summary>Checks that no container outside the project writes to the folders that are copied.</summary>
-    /// <exception cref="WorkException">Another container does. The message names it.</exception>
+    /// <exception cref="WorkException">
+    /// A container outside the project writes to one of the folders. The message names that container.
+    /// </exception>
     public void RequireNoOtherWriters(string project, IReadOnlyList<ProjectFolder> folders)
     {
         foreach (
@@ -123,7 +125,7 @@ internal sealed class ProjectEngine(Engine engine)
     }
 
     /// <summary>Starts the containers that were running before, with their original restart policy.</summary>
-    /// <returns>Errors for individual containers. All others are running.</returns>
+    /// <returns>An error for each container that could not be started. All other containers are running.</returns>
     /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
     /// <exception cref="EngineMissingException">The engine is not running.</exception>
     public async Task<IReadOnlyList<string>> StartAsync(IReadOnlyList<ProjectContainer> containers)
@@ -207,7 +209,7 @@ internal sealed class ProjectEngine(Engine engine)
         }
         catch (GuardException)
         {
-            // The inspection below shows whether the update worked.
+            // Ignore the error. The container is inspected below to see whether its restart policy changed.
         }
 
         return engine.Find($"/containers/{container.Id}/json") is not { } found
@@ -227,8 +229,8 @@ internal sealed class ProjectEngine(Engine engine)
             : null;
 
     /// <summary>
-    /// Resolves a volume to its host folder. Sets an error for a volume that the engine mounts only while in use, because its
-    /// folder is empty after the containers stop.
+    /// Resolves a volume to its folder on the host. Some volumes are mounted by the engine only while a container uses them.
+    /// These get an error, because their folder is empty once the containers stop.
     /// </summary>
     private ProjectMount ResolveVolume(ProjectMount mount)
     {

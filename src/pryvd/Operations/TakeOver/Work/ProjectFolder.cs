@@ -3,11 +3,11 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// A volume or folder of a compose project, and its destination in the home of the instance that replaces the project.
+/// A volume or folder of a compose project, and its destination in the data folder of the instance that replaces the project.
 /// </summary>
 /// <param name="Name">The name used in messages.</param>
-/// <param name="Source">Its path on the machine.</param>
-/// <param name="HomePath">Its path relative to the home, with a leading slash.</param>
+/// <param name="Source">The path of the volume or folder on the host.</param>
+/// <param name="HomePath">The destination path relative to the instance's data folder, with a leading slash.</param>
 internal sealed record ProjectFolder(string Name, string Source, string HomePath)
 {
     /// <summary>Whether the source is a single file rather than a folder.</summary>

@@ -5,8 +5,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Finds the systemd units, crontab lines and scripts that start a compose project automatically. After a take-over, these would
-/// restart the project with old data. Systemd units are disabled; crontab lines and scripts are only reported.
+/// Finds the systemd units, crontab lines and scripts that start a compose project automatically. After the project has been
+/// migrated into the cluster, they would restart it with old data. Systemd units are disabled; crontab lines and scripts are only
+/// reported.
 /// </summary>
 /// <param name="root">The root directory of the machine.</param>
 internal sealed partial class ProjectStarters(string root)

@@ -23,7 +23,7 @@ internal sealed class RestartedProjectMonitor(AgentContext context)
     {
         if (_polling.IsCompleted && (_polledAt == 0 || Stopwatch.GetElapsedTime(_polledAt) > PollInterval))
         {
-            // Runs in the background, because the engine may hang for a long time.
+            // Poll in the background, because the container engine may hang for a long time.
             _polledAt = Stopwatch.GetTimestamp();
             _polling = Task.Run(() => context.ReportReturnedProjects([.. Running()]), cancel);
         }
@@ -33,7 +33,8 @@ internal sealed class RestartedProjectMonitor(AgentContext context)
     {
         foreach (var journal in _folder.ListCompleted())
         {
-            // An operator may have stopped the component and returned to the project on purpose.
+            // Do not warn if the component is stopped or deleted, because the operator may have switched back to the compose
+            // project on purpose.
             var isWanted =
                 context.Session.Store.Read().State.Running.Components.GetValueOrDefault(journal.Component) is
                 { Stopped: false, Deleting: false };

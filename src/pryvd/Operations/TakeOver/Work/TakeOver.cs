@@ -7,8 +7,10 @@ namespace Pryvd.Operations.Work;
 /// never run at the same time. The instance is blocked from starting while the project runs, and the project is restarted only
 /// after the instance can no longer start.
 /// </summary>
-/// <param name="copy">Copies the project's data: while the project runs (false), or the remaining changes after it has stopped
-/// (true).</param>
+/// <param name="copy">
+/// Copies the project's data. It is called with false while the project runs, and with true to copy the remaining changes after
+/// the project has stopped.
+/// </param>
 /// <param name="progress">Reports progress to the operator.</param>
 internal sealed class TakeOver(
     TakeOverFolder folder,
@@ -29,7 +31,7 @@ internal sealed class TakeOver(
     /// Returns once the instance is healthy. On any failure before that, the project is restored and the exception is rethrown.
     /// </summary>
     /// <param name="journal">The journal of a take-over that has not started yet.</param>
-    /// <param name="clock">Provides the time for the home's marker.</param>
+    /// <param name="clock">Provides the timestamp for the data folder's marker file.</param>
     public async Task RunAsync(TakeOverJournal journal, TimeProvider clock)
     {
         home.RequireFree();
@@ -49,8 +51,8 @@ internal sealed class TakeOver(
             progress("copying the remaining changes");
             await copy(true);
 
-            // Record the stage first: the component is already applied, so the instance may start as soon as its data folder is
-            // unblocked.
+            // Record the new stage in the journal first. The component already exists in the cluster, so the instance may start
+            // as soon as its data folder's marker file allows it.
             journal = Advance(journal, TakeOverStage.Starting);
             home.Open();
             await successor.StartAsync();

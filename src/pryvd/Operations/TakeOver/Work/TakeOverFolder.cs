@@ -19,7 +19,7 @@ internal sealed class TakeOverFolder(string data)
 
     public string Journal => $"{data}/take-over/note";
 
-    /// <summary>Holds the final journal of each project that was taken over.</summary>
+    /// <summary>The folder that stores the final journal of each compose project that was migrated into the cluster.</summary>
     private string CompletedFolder => $"{data}/take-over/taken";
 
     private string Lock => $"{data}/take-over/lock";

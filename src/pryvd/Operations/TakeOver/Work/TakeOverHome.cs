@@ -13,17 +13,18 @@ namespace Pryvd.Operations.Work;
 internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceId instance)
 {
     /// <summary>
-    /// The reason why the instance cannot start. It is shown to the operator, and the CLI searches for it while it waits.
+    /// The status message that explains why the instance cannot start yet. It is shown to the operator. The CLI also searches for
+    /// this text while it waits.
     /// </summary>
     public const string Filling = "'pryvd component take-over' copies it, or has given it up";
 
     public string Folder => paths.Home(instance);
 
     /// <summary>Whether the data folder exists and its marker file blocks the instance from starting.</summary>
-    /// <exception cref="IOException">The marker cannot be read.</exception>
+    /// <exception cref="IOException">The data folder's marker file cannot be read.</exception>
     public bool IsClosed => HomeMarker.Read(Folder) is { FilledBy: not null };
 
-    /// <exception cref="IOException">The home already contains data.</exception>
+    /// <exception cref="IOException">The instance's data folder already contains data.</exception>
     public void RequireFree()
     {
         if (Directory.Exists(Folder))

@@ -5,7 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The progress of a take-over. It is written to disk before each step, so that a later process can restore the project.
+/// The progress of a take-over, which migrates a running compose project to pryvd. The journal is written to disk before each
+/// step, so that another process can restore the project after a crash.
 /// </summary>
 /// <param name="Project">The compose project name.</param>
 /// <param name="Component">The component that replaces the project.</param>
@@ -56,11 +57,12 @@ internal enum TakeOverStage
     Copying,
 
     /// <summary>
-    /// The project's containers are being stopped. The component exists in the cluster but is blocked from starting.
+    /// The compose project's containers are being stopped. The component that replaces the project exists in the cluster but is
+    /// blocked from starting.
     /// </summary>
     Stopping,
 
-    /// <summary>The cluster may run the component.</summary>
+    /// <summary>The component that replaces the compose project is now allowed to start.</summary>
     Starting,
 
     /// <summary>

@@ -6,12 +6,12 @@ using Pryvd.Agent.Runner;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Finishes a take-over whose process has died. Like the take-over itself, this runs in a separate process, which any later
-/// daemon can start again.
+/// Finishes the take-over (migration) of a compose project after the process that performed it has died. The recovery runs in a
+/// separate process too, and can be started again after a daemon restart.
 /// </summary>
 internal sealed class TakeOverRecovery(AgentContext context)
 {
-    /// <summary>The hidden command that does the recovery.</summary>
+    /// <summary>Name of the hidden CLI command that runs the recovery.</summary>
     public const string Verb = "take-over-end";
 
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromDays(1);

@@ -6,8 +6,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Pipes a hook's output to a file, or a file to its input. A file error kills the hook, which would otherwise treat partial data
-/// as complete.
+/// Pipes a hook's output to a file, or a file to the hook's input. If the file cannot be read or written, the hook is killed, so
+/// that it does not treat partial data as complete.
 /// </summary>
 internal sealed class HookFilePipe(IDriver driver, FileStream file)
 {

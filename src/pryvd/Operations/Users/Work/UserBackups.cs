@@ -19,12 +19,14 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class UserBackups(AgentContext context, BackupProcessRunner backupRunner)
 {
-    /// <summary>The exported data, in the folder user/COMPONENT/NAME of a backup.</summary>
+    /// <summary>
+    /// Name of the file that holds the exported data. In a backup, the file is in the folder user/COMPONENT/NAME.
+    /// </summary>
     private const string DataFile = "data";
 
     /// <summary>
-    /// Name of the file that stores the owner's <see cref="User.CreatedAt"/> next to the exported data. The value distinguishes
-    /// users who reuse the same name.
+    /// Name of the file, next to the exported data, that stores the user's <see cref="User.CreatedAt"/>. This value distinguishes
+    /// different users who have had the same name.
     /// </summary>
     private const string IdentityFile = "given";
 
@@ -108,7 +110,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
             ? throw new WorkException("the user no longer exists")
             : (new UserMove(user.Name, user.Instance, user.Instance, "", IsFinalPass: false), FolderOf(job, "saved"));
 
-        // Remove leftovers of another user or an earlier attempt.
+        // Remove files left by an earlier attempt or by a job for another user.
         CopyStore.Delete(folder);
         using (await context.UserLocks.EnterAsync(move.From, move.User, cancel))
         {
@@ -145,7 +147,8 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         }
         catch (WorkException) when (mayHaveNoData)
         {
-            // Ignore the failure: the user may not exist in this instance, and no writes are routed to an unknown user.
+            // Ignore the hook's failure. The user is unknown to the cluster and may not exist in this instance. No writes are
+            // routed to an unknown user.
         }
 
         if (File.Exists(previous) || File.Exists(noDataMarker))

@@ -10,8 +10,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Performs the node-local steps of erasing a user: deletes backups and cleans other data folders. The component's hooks are run
-/// separately.
+/// Performs the node-local steps of erasing a user: deletes the user's backups and removes the user's data from standbys and
+/// temporary files. The component's hooks are run separately.
 /// </summary>
 internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner backupRunner)
 {
@@ -23,7 +23,9 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The latest complete result, cached so that later pages can be returned without repeating the work.</summary>
+    /// <summary>
+    /// The last full result, cached so that its later pages can be returned without repeating the deletion and the scan.
+    /// </summary>
     private Answer? _latest;
 
     public IEnumerable<WorkKind> Kinds =>
@@ -43,8 +45,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         var state = State;
         var settings = BackupSettings.From(state.Vars);
 
-        // An instance that is not running still stores the user's data, and so will its future backups. No expiry date can be
-        // calculated for those backups.
+        // An instance that is not serving has not deleted the user's data yet, so its future backups will contain the data too.
+        // No expiry date can be calculated for the backups of such an instance.
         var pending = InstancesOf(request)
             .Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance))
             .ToList();
@@ -69,7 +71,9 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     /// <summary>
     /// Deletes the user's temporary files, refreshes the standbys on this node, and lists the data that remains.
     /// </summary>
-    /// <returns>One item per line: deleted items after a plus sign, and remaining items after their expiry time.</returns>
+    /// <returns>
+    /// One item per line. A deleted item starts with a plus sign, and a remaining item starts with its expiry time.
+    /// </returns>
     private async Task<string> CleanAsync(WorkRequest request, CancellationToken cancel)
     {
         if (NextPage(request) is { } page)
@@ -91,7 +95,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             CopyStore.Delete(folder);
         }
 
-        // Refresh the standbys before scanning, because a refresh may set aside old data that the scan must find.
+        // Refresh the standbys before scanning the data folders. A refresh may move old data to another folder, and the scan must
+        // find that folder.
         var instances = InstancesOf(request);
         var renewed = new List<InstanceId>();
         foreach (var instance in instances)
@@ -140,8 +145,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     }
 
     /// <summary>
-    /// Refreshes the standby twice, so that both of its directory trees no longer contain the user. This is done only while the
-    /// instance is serving.
+    /// Refreshes the standby so that it no longer contains the user's data. A standby has two directories that are written in
+    /// turn, so two refreshes are needed. Does nothing unless the instance is serving.
     /// </summary>
     /// <returns>Whether a standby on this node was fully refreshed.</returns>
     private async Task<bool> RenewStandbyAsync(InstanceId instance, CancellationToken cancel)

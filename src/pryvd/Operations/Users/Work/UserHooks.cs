@@ -3,7 +3,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Runs the hooks on one side of a user transfer, with their environment variables.</summary>
+/// <summary>
+/// Runs a component's hooks in the source or target instance of a user transfer, and sets their environment variables.
+/// </summary>
 internal sealed class UserHooks(AgentContext context)
 {
     private readonly HookRunner _runner = new(
@@ -14,7 +16,9 @@ internal sealed class UserHooks(AgentContext context)
     );
 
     /// <summary>Runs a hook to completion once no other hook is running for the same user.</summary>
-    /// <param name="isWanted">Checked after the user's lock has been acquired.</param>
+    /// <param name="isWanted">
+    /// Returns whether the hook still needs to run. Called after the user's lock has been acquired.
+    /// </param>
     /// <returns>The hook's output.</returns>
     /// <exception cref="WorkException">The hook failed or is no longer needed, or the instance is not on this node.</exception>
     public async Task<string> RunAsync(UserMove move, InstanceId side, string hook, Func<bool> isWanted, CancellationToken cancel)
@@ -38,7 +42,7 @@ internal sealed class UserHooks(AgentContext context)
         return outcome.Error is { } error ? throw new WorkException(error) : outcome.Output;
     }
 
-    /// <summary>Prepares a hook whose input or output is piped to the other side.</summary>
+    /// <summary>Prepares a hook whose input or output is piped to the other instance of the transfer.</summary>
     public Task<BoundedCommand> PrepareAsync(UserMove move, InstanceId side, string hook, CancellationToken cancel) =>
         _runner.PrepareAsync(LocalAssignment(side), hook, Variables(move), cancel);
 

@@ -60,7 +60,9 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         }
     }
 
-    /// <summary>If the component has a verify hook, checks that its output is the same on both sides.</summary>
+    /// <summary>
+    /// If the component has a 'verify' hook, checks that the hook's output is the same in the source and target instances.
+    /// </summary>
     /// <exception cref="WorkException">The outputs differ.</exception>
     public async Task CompareAsync(CancellationToken cancel)
     {

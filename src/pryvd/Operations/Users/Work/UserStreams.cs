@@ -23,7 +23,7 @@ internal static class UserStreams
         IsForJobs = false,
     };
 
-    /// <summary>Exports the data for an operator, who hands it to the user.</summary>
+    /// <summary>The stream that exports a user's data, so that an operator can give the data to the user.</summary>
     public static readonly StreamKind OperatorExport = new(UserMove.ExportStream, (request, cancel) =>
         PrepareAsync(request, ResolveExport(request), HookNames.Export, cancel)
     )
@@ -41,8 +41,8 @@ internal static class UserStreams
         var hooks = new UserHooks(request.Context);
         try
         {
-            // Check again under the user's lock that the 'freeze' hook is still needed. If the job was cancelled, the user has
-            // already been thawed.
+            // After acquiring the user's lock, check again that the 'freeze' hook is still needed. A cancelled job has already
+            // run the 'thaw' hook, and the user's writes must not be frozen again.
             await (
                 move.IsFinalPass
                     ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsFinalPass(request), cancel)
