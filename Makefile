@@ -171,9 +171,14 @@ sim-long: build
 	first=1; while SIM_FIRST=$$first SIM_SEEDS=100000 $(TEST) tests/Simulation --filter FullyQualifiedName~Clusters_keep; do first=$$((first + 100000)); done
 
 # Benchmarks pryvd and etcd in the same run: make bench ARGS="--pairs 1 --only write-64"
+# The same with Nomad, which requires root: make bench ARGS="nomad --pairs 1 --only failover"
 bench: publish
+ifeq ($(firstword $(ARGS)),nomad)
+	python3 tests/Benchmarks/Nomad/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else
 	@if [ "$$(id -u)" = 0 ]; then bash tests/install-etcd.sh; fi
 	dotnet run -c Release --project tests/Benchmarks -- $(ARGS)
+endif
 
 clean:
 	git clean -xdfq -e '*.user'
