@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
+using Grpc.Core;
 using Pryv.V1;
 using Xunit.Abstractions;
 using Node = EndToEnd.Harness.Node;
@@ -10,7 +12,7 @@ using Node = EndToEnd.Harness.Node;
 namespace EndToEnd;
 
 /// <summary>Real daemons show alerts in their status and send them to a program, which appends them to a file.</summary>
-public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class AlertTests(ITestOutputHelper output) : AlertClusterTest(output)
 {
     /// <summary>A component that writes continuously, and never runs on the first node.</summary>
     public const string Database = """
@@ -23,30 +25,34 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
 
         """;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
-    private string Messages => File.Exists(Nodes[0].PathOf("messages")) ? File.ReadAllText(Nodes[0].PathOf("messages")) : "";
+    private string Messages => MessagesTo("ops");
 
     [LabFact("rsync")]
     public async Task V7_a_failover_that_loses_writes_is_sent_and_shown_until_it_is_acknowledged()
     {
         await Nodes.FormThreeAsync();
-        await AddReceiverAsync("pryvd.standby.after=5s");
-        await ApplyAsync(Database);
+        await RunAsync(["var", "set", Receiver("ops"), "pryvd.standby.after=30s", .. PatientSettings]);
+        await StartComponentsAsync(Database);
         var home = await HomeWithStandbyAsync(Nodes);
         NodeProcesses.KillAll(home);
+        var killedAt = DateTimeOffset.UtcNow;
 
         var loss = await AlertAsync("writes_lost");
         Assert.Equal(("critical", "instance/db/0", "pryvd data list db"), (loss.Severity, loss.Subject, loss.Command));
         Assert.Matches($@"^db/0 failed over to n\d after .* Writes between .*; they may still be on {home.Name}\.$", loss.Text);
-        await Until.Holds(
-            "the loss is sent",
-            () => Task.FromResult(Messages.Contains(loss.Text, StringComparison.Ordinal)),
-            Timeout
+
+        // The interval covers the last write, and ends with the lease, before the failover.
+        var until = DateTimeOffset.Parse(
+            $"{Regex.Match(loss.Text, " and (.*) UTC are lost").Groups[1]}Z",
+            CultureInfo.InvariantCulture
         );
+        Assert.InRange(until, killedAt.AddSeconds(-2), DateTimeOffset.FromUnixTimeMilliseconds(loss.SinceMs).AddSeconds(-5));
+        await WaitAsync("the loss is sent", () => Task.FromResult(Messages.Contains(loss.Text, StringComparison.Ordinal)));
 
         await home.StartAsync();
-        await Nodes.VotersAsync(3);
+        await WaitAsync($"{home.Name} is back", async () =>
+            await home.TryStatusAsync() is { Quorum: true } status && status.Members.All(member => member.State == "ready")
+        );
         Assert.Contains(loss.Text, (await Nodes[0].Cli("alert", "list")).Ok().Out, StringComparison.Ordinal);
         Output.WriteLine($"{(await Nodes[0].Cli("status")).Ok().Out}\n{Messages}");
         (await home.Cli("alert", "acknowledge", "web/0")).Refused(4, "no data loss or ended incident for 'web/0'");
@@ -64,8 +70,8 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task V7_a_rejected_reload_and_an_untested_restore_are_shown_until_they_are_fixed()
     {
         await Nodes.FormOneAsync();
-        (await Nodes[0].Cli("var", "set", "mode=good")).Ok();
-        await ApplyAsync(
+        await RunAsync(["var", "set", "mode=good", .. PatientSettings]);
+        await StartComponentsAsync(
             """
             component: web
             command: [sleep, infinity]
@@ -91,6 +97,38 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Contains("(tested ", (await Nodes[0].Cli("component", "list")).Ok().Out, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [Trait("Length", "Long")]
+    public async Task V7_a_loss_of_quorum_is_reported_when_it_has_ended()
+    {
+        await Nodes.FormThreeAsync();
+        await RunAsync(["var", "set", Receiver("ops", ", \"kinds\": [\"cluster\"]"), .. PatientSettings]);
+        await StartComponentsAsync(
+            "component: web\nupdate: { healthy_for: 0s }\ncommand: [sleep, infinity]\nhome: anywhere\n"
+                + "constraints: [{ tag: node, is: n1 }]"
+        );
+
+        Nodes[1].Kill();
+        Nodes[2].Kill();
+        await AlertAsync("leased_instances_stopped");
+        await WaitAsync("there was no leader for 30 s", async () =>
+            DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (await AlertAsync("no_leader")).SinceMs > 30_000
+        );
+        await Nodes[1].StartAsync();
+        await EndsAsync("no_leader");
+        await EndsAsync("leased_instances_stopped");
+        Need? outage = null;
+        await WaitAsync("the outage is listed", async () =>
+            (outage = (await Nodes[0].StatusAsync()).Ended.FirstOrDefault(alert => alert.Code == "no_leader")) is not null
+        );
+        Assert.True(outage!.EndedMs - outage.SinceMs >= 25_000, $"{outage}");
+
+        await WaitAsync("the outage is sent", () =>
+            Task.FromResult(MessagesTo("ops").Contains(outage.Text, StringComparison.Ordinal))
+        );
+        Output.WriteLine($"{await RunAsync("status")}\n{MessagesTo("ops")}");
+    }
+
     /// <summary>Runs for ten minutes, or for PRYVD_QUIET_MINUTES.</summary>
     [LabFact("rsync", "restic")]
     [Trait("Length", "Long")]
@@ -101,20 +139,23 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
             CultureInfo.InvariantCulture
         );
         await Nodes.FormThreeAsync();
-
-        // The advice to raise the election timeout depends on the load of the machine.
-        await AddReceiverAsync("pryvd.raft.election_ms=5000", "pryvd.dead_timeout_ms=20000");
+        await RunAsync(["var", "set", Receiver("ops"), .. PatientSettings]);
         (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
         var (clock, round) = (Stopwatch.StartNew(), 0);
-        while (clock.Elapsed.TotalMinutes < minutes)
+        Func<Task>[] steps =
+        [
+            () => StartComponentsAsync($"{Database}environment: {{ ROUND: '{++round}' }}"),
+            () =>
+                StartComponentsAsync(
+                    $"component: web\ncount: {2 + (round % 2)}\ncommand: [sleep, '{1_000_000 + round}']\nhome: anywhere\n"
+                        + "update: { healthy_for: 1s }"
+                ),
+            () => RunJobAsync("component", "move", "db/0"),
+            () => RunJobAsync("backup", "create"),
+        ];
+        for (var step = 0; clock.Elapsed.TotalMinutes < minutes; step++)
         {
-            await ApplyAsync($"{Database}environment: {{ ROUND: '{++round}' }}");
-            await ApplyAsync(
-                $"component: web\ncount: {2 + (round % 2)}\ncommand: [sleep, '{1_000_000 + round}']\nhome: anywhere\n"
-                    + "update: { healthy_for: 1s }"
-            );
-            (await Nodes[0].Cli("component", "move", "db/0", "--timeout", "2m")).Ok();
-            (await Nodes[0].Cli("backup", "create", "--timeout", "2m")).Ok();
+            await steps[step % steps.Length]();
             Assert.Equal("", Messages);
         }
 
@@ -131,32 +172,30 @@ public sealed class AlertTests(ITestOutputHelper output) : ClusterTest(output)
             "db/0 has a standby",
             async () =>
             {
-                var db = (await nodes[0].Components.GetComponentAsync(new GetComponentRequest { Name = "db" })).Component;
-                return db.Safety?.StandbyMs > 0 ? nodes.Nodes.Single(node => node.Name == db.Instances[0].Node) : null;
+                try
+                {
+                    var db = (await nodes[0].Components.GetComponentAsync(new GetComponentRequest { Name = "db" })).Component;
+                    return db.Safety?.StandbyMs > 0 ? nodes.Nodes.Single(node => node.Name == db.Instances[0].Node) : null;
+                }
+                catch (RpcException failure) when (failure.StatusCode == StatusCode.Unavailable)
+                {
+                    return null;
+                }
             },
-            Timeout
+            TimeSpan.FromMinutes(3),
+            TimeSpan.FromMilliseconds(250)
         );
 
-    private async Task AddReceiverAsync(params string[] settings)
+    /// <summary>Starts a job and waits for its success, which may take longer than one command may run.</summary>
+    private async Task RunJobAsync(params string[] command)
     {
-        var receiver = $$"""{"command": ["/bin/sh", "-c", "echo \"$1\" >>{{Nodes[0].PathOf("messages")}}", "sh"]}""";
-        (await Nodes[0].Cli(["var", "set", $"pryvd.notify.ops={receiver}", "pryvd.hold_ms=10000", .. settings])).Ok();
+        var id = (await Nodes[0].CliJson([.. command, "--detach"])).Ok().Json.GetProperty("job").GetInt64();
+        Job? job = null;
+        await WaitAsync($"{string.Join(' ', command)} has ended", async () =>
+        {
+            job = (await Nodes[0].Jobs.GetJobAsync(new GetJobRequest { Id = id })).Job;
+            return job.State is "done" or "failed" or "cancelled" or "halted";
+        });
+        Assert.True(job!.State == "done", $"{job}");
     }
-
-    private async Task ApplyAsync(string yaml)
-    {
-        var file = Nodes[0].PathOf("component.yaml");
-        await File.WriteAllTextAsync(file, yaml);
-        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m")).Ok();
-    }
-
-    private Task<Need> AlertAsync(string code) =>
-        Until.Found(
-            $"the status shows {code}",
-            async () => (await Nodes[0].StatusAsync()).Needs.FirstOrDefault(alert => alert.Code == code),
-            Timeout
-        );
-
-    private Task<TimeSpan> EndsAsync(string code) =>
-        Until.Holds($"{code} ends", async () => (await Nodes[0].StatusAsync()).Needs.All(alert => alert.Code != code), Timeout);
 }

@@ -128,6 +128,7 @@ internal static class ComponentMessages
                 MomentMs = copy?.SnapshotTimeMs ?? 0,
                 HeldMs = copy?.PausedMs ?? 0,
                 Problem = copy?.Error ?? "",
+                HistoryMs = copy?.HistoryMs ?? 0,
                 KeptVersion = copy?.PreUpdate?.Version ?? 0,
                 KeptMomentMs = copy?.PreUpdate?.SnapshotTimeMs ?? 0,
                 Replaced = copy is { IsComplete: true } && copy.Lineage != assignment.History.Lineage,

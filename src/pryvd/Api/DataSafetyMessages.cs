@@ -43,6 +43,7 @@ internal static class DataSafetyMessages
             StandbyMs = instances.Min(instance => instance.StandbyMs),
             BackupMs = instances.Min(instance => instance.BackupMs),
             TestedMs = instances.Max(instance => instance.TestedMs),
+            HistoryMs = instances.All(instance => instance.HistoryMs > 0) ? instances.Max(instance => instance.HistoryMs) : 0,
         };
     }
 
@@ -53,6 +54,7 @@ internal static class DataSafetyMessages
         var safety = new DataSafety
         {
             StandbyMs = hasStandby && standby is { Replaced: false } ? standby.MomentMs : 0,
+            HistoryMs = hasStandby ? standby?.HistoryMs ?? 0 : 0,
             BackupMs = state.Backups.GetValueOrDefault($"{assignment.Instance.First}"),
             TestedMs = TestedRestores.LastMs(state, assignment.Instance),
         };

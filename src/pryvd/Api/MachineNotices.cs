@@ -29,6 +29,7 @@ internal static class MachineNotices
             .Concat(OldDisks(state, nowMs))
             .Concat(RestartedProjects(state))
             .Concat(Needs(state, nowMs))
+            .Concat(UncollectedLogs(state))
             .Concat(Certificates(state, nowMs));
 
     private static IEnumerable<Notice> RestartedProjects(ClusterState state) =>
@@ -82,6 +83,30 @@ internal static class MachineNotices
             SinceMs = disk.SinceMs,
         };
 
+    /// <summary>Reports all nodes in one alert, because a single failed collector affects its whole datacenter.</summary>
+    private static IEnumerable<Notice> UncollectedLogs(ClusterState state)
+    {
+        var failures = (
+            from node in state.Nodes.Active
+            where !node.IsUnresponsive
+            from warning in node.Warnings
+            where warning.Kind == NodeWarningKind.LogCollectionFailed
+            select (node.Name, warning.Detail)
+        ).ToList();
+        if (failures.Count == 0)
+        {
+            yield break;
+        }
+
+        var names = string.Join(", ", failures.Take(MaxListedNames).Select(failure => failure.Name));
+        var more = failures.Count > MaxListedNames ? $" and {failures.Count - MaxListedNames} more" : "";
+        yield return new Notice(
+            AlertCode.LogCollectionFailed,
+            "cluster/logs",
+            $"The logs of {names}{more} are not collected, because {Sentence.WithPeriod(failures[0].Detail)}"
+        );
+    }
+
     private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) =>
         state
             .Nodes.Active.Where(node => !node.IsUnresponsive)
@@ -126,6 +151,27 @@ internal static class MachineNotices
                 $"An internal error in pryvd on {node} blocks {warning.Subject}. Please report this with the output of "
                     + "'journalctl -u pryvd' on that node."
             ),
+            NodeWarningKind.ClockWrong => new Notice(
+                AlertCode.ClockWrong,
+                $"node/{node}",
+                $"The clock of {node} is about {warning.Detail} {warning.Subject} the cluster time. Check it with "
+                    + "'timedatectl' on that node. If the clock is right, the cluster time adjusts by itself."
+            ),
+            NodeWarningKind.TagPluginFailed => new Notice(
+                AlertCode.TagPluginFailed,
+                $"node/{node}",
+                $"The tags of {node} may be outdated. {warning.Detail}"
+            ),
+            NodeWarningKind.HistoryFailed => new Notice(
+                AlertCode.HistoryFailed,
+                $"instance/{warning.Subject}",
+                $"The history of {warning.Subject} on {node} has a gap{CauseOf(warning)}"
+            ),
+            NodeWarningKind.UserTaskFailed => new Notice(
+                AlertCode.UserTaskFailed,
+                $"instance/{warning.Subject}",
+                $"{warning.Subject} keeps failing to {warning.Detail}; 'journalctl -u pryvd' on {node} shows why."
+            ),
             NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
             NodeWarningKind.MountBlocksCleanup => new Notice(
                 AlertCode.MountBlocksCleanup,
@@ -136,7 +182,7 @@ internal static class MachineNotices
             NodeWarningKind.MoreOmitted => new Notice(
                 AlertCode.DataLeftBehind,
                 $"node/{node}",
-                $"{node} has {warning.Subject} more warnings about copies of data; 'pryvd data list' shows all copies."
+                $"{node} has {warning.Subject} more warnings. They are shown when the others have ended."
             ),
             _ => null,
         };

@@ -4,6 +4,7 @@ using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Receivers;
 using Pryvd.Operations;
 using Pryvd.Sessions;
 
@@ -18,33 +19,42 @@ internal static class NodeNotices
     public static IEnumerable<Notice> Collect(ClusterSession session, StatusReply reply)
     {
         var view = session.Store.Read();
-        var (cluster, nowMs) = (view.State, session.Time.NowMs);
-        var leaderLostMs = session.LeaderSilence is { } silence ? nowMs - (long)silence.TotalMilliseconds : 0;
+        return Collect(
+            view.State,
+            session.Time.NowMs,
+            new NodeDowntime(view.State, view.NodeHistory),
+            LocalFacts.From(session, reply)
+        );
+    }
+
+    public static IEnumerable<Notice> Collect(ClusterState cluster, long nowMs, NodeDowntime downtime, LocalFacts node)
+    {
+        var reply = node.Status;
+        var leaderLostMs = node.WithoutLeader is { } silence ? nowMs - (long)silence.TotalMilliseconds : 0;
         return QuorumNotices(reply)
             .Select(notice => notice with { SinceMs = leaderLostMs })
-            .Concat(VoterNotices(session, cluster))
+            .Concat(VoterNotices(node.Configuration, cluster))
             .Concat(LocalNotices(reply))
             .Concat(
                 // This node's own internal errors are added below, with their reasons.
-                FromState(cluster, nowMs, new NodeDowntime(cluster, view.NodeHistory))
-                    .Where(notice => notice.Subject != $"fault/{reply.Node}")
+                FromState(cluster, nowMs, downtime).Where(notice => notice.Subject != $"fault/{reply.Node}")
             )
-            .Concat(DiskTrustAlerts.Create(session.Context.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
-            .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
+            .Concat(DiskTrustAlerts.Create(node.Trust, cluster, node.Self, reply.Quorum))
+            .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, node.Self))
             .Concat(
-                session.Notices.OrphanedHomes is { Length: > 0 } orphanedHomes
+                node.OrphanedHomes is { Length: > 0 } orphanedHomes
                     ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", orphanedHomes)]
                     : []
             )
             .Concat(
-                session.Faults.Active.Select(fault => new Notice(
+                node.Faults.Select(fault => new Notice(
                     AlertCode.InternalError,
                     $"fault/{reply.Node}",
                     $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: {Sentence.WithPeriod(fault.Reason)} pryvd keeps retrying, and other work continues. Please report this with the output of 'journalctl -u pryvd'."
                 ))
             )
             .Concat(
-                session.Notices.Rejections.Select(rejection => new Notice(
+                node.Rejections.Select(rejection => new Notice(
                     AlertCode.RejectedByPeer,
                     $"node/{NameOf(cluster, rejection.Node)}",
                     $"Node {NameOf(cluster, rejection.Node)} refuses this node: {rejection.Reason}"
@@ -53,7 +63,7 @@ internal static class NodeNotices
     }
 
     /// <summary>Returns the alerts that follow from the replicated state, and are therefore the same on all nodes.</summary>
-    public static IEnumerable<Notice> FromState(ClusterState cluster, long nowMs, NodeDowntime downtime) =>
+    private static IEnumerable<Notice> FromState(ClusterState cluster, long nowMs, NodeDowntime downtime) =>
         SourceNotices(cluster)
             .Concat(JobNotices(cluster))
             .Concat(BackupNotices(cluster))
@@ -84,9 +94,8 @@ internal static class NodeNotices
                 ),
             ];
 
-    private static IEnumerable<Notice> VoterNotices(ClusterSession session, ClusterState cluster)
+    private static IEnumerable<Notice> VoterNotices(Configuration configuration, ClusterState cluster)
     {
-        var configuration = session.Configuration;
         var voters = configuration.Voters.ToList();
         if (configuration.IsJoint)
         {
@@ -130,8 +139,8 @@ internal static class NodeNotices
         {
             yield return new Notice(
                 AlertCode.VoterNotManager,
-                $"node/{session.NameOfNode(relieved.Node)}",
-                $"{session.NameOfNode(relieved.Node)} is a voter although it is not a manager: no manager is available to replace it."
+                $"node/{NameOf(cluster, relieved.Node)}",
+                $"{NameOf(cluster, relieved.Node)} is a voter although it is not a manager: no manager is available to replace it."
             );
         }
     }
@@ -184,15 +193,28 @@ internal static class NodeNotices
         };
 
     private static IEnumerable<Notice> DeliveryNotices(ClusterState cluster) =>
-        cluster
-            .Notifications.Values.Where(notification => notification.Error.Length > 0)
-            .Select(notification => new Notice(
-                notification.IsSettingUnreadable ? AlertCode.ReceiverUnreadable : AlertCode.DeliveryFailed,
-                $"receiver/{notification.Receiver}",
-                notification.IsSettingUnreadable
-                    ? $"{notification.Receiver} receives no notifications: {Sentence.WithPeriod(notification.Error)} Set it again with 'pryvd var set pryvd.notify.{notification.Receiver}=...'."
-                    : $"Notifications to {notification.Receiver} are failing and will be retried: {Sentence.WithPeriod(notification.Error)} 'pryvd notify test {notification.Receiver}' shows the receiver's response."
-            ));
+        cluster.Notifications.Values.Where(notification => notification.Error.Length > 0).Select(DeliveryNotice);
+
+    private static Notice DeliveryNotice(NotificationState delivery)
+    {
+        var (name, error) = (delivery.Receiver, Sentence.WithPeriod(delivery.Error));
+        var (code, text) = delivery switch
+        {
+            { IsSettingUnreadable: true } => (
+                AlertCode.ReceiverUnreadable,
+                $"{name} receives no notifications: {error} Set it again with 'pryvd var set pryvd.notify.{name}=...'."
+            ),
+            { HasRejectedRecipients: true } => (
+                AlertCode.RecipientRejected,
+                $"The last mail to {name} was {error} Correct the address with 'pryvd var set pryvd.notify.{name}=...'."
+            ),
+            _ => (
+                AlertCode.DeliveryFailed,
+                $"Notifications to {name} are failing and will be retried: {error} 'pryvd notify test {name}' shows the receiver's response."
+            ),
+        };
+        return new Notice(code, $"receiver/{name}", text);
+    }
 
     /// <summary>Reports active silences, so that operators know why no notifications were sent.</summary>
     private static IEnumerable<Notice> SilenceNotices(ClusterState cluster, long nowMs) =>

@@ -184,6 +184,7 @@ internal static partial class DecideCommand
             return $"the primary was changed at index {primary?.Changed ?? LogIndex.Zero}, but the decision was based on {decision.PrimaryChanged}";
         }
 
+        ReplicaLosses.Record(transaction, old);
         if (primary is not null)
         {
             transaction.RemoveStatus(primary.Instance);

@@ -92,6 +92,11 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
             session.Time.RecordNodeClock(report.NodeId, report.ClockMs);
         }
 
+        if (report.LeaderlessMs is > 0 and <= Commands.Limits.MaxTimeMs)
+        {
+            (session as MemberSession)?.Absence.OnReported(TimeSpan.FromMilliseconds(report.LeaderlessMs));
+        }
+
         reply.TimeMs = session.Time.NowMs;
         return reply;
     }

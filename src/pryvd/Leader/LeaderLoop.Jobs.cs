@@ -156,6 +156,7 @@ public sealed partial class LeaderLoop
                 _view.Find(node) is { Stopping: false, MachineEnds: false } known
                 && _view.SilenceOf(node, _now) < Timing.Suspect
                 && FailureDetector.HasCaughtUp(known, _applied.Value),
+            FencedFor = FencedFor,
             HasReported = assignment =>
                 _view.Find(assignment.Node) is { IsPartial: false } known
                 && known.Applied >= assignment.Changed.Value

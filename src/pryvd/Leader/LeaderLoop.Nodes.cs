@@ -20,6 +20,7 @@ public sealed partial class LeaderLoop
     private long? _statusProposal;
     private readonly Dictionary<NodeId, (TimeSpan Since, long Applied)> _graces = [];
     private readonly Dictionary<long, NodeId> _graceProposals = [];
+    private readonly Dictionary<NodeId, TimeSpan> _graceEndedAt = [];
     private (int Ms, TimeSpan Since)? _previousDeadTimeout;
     private long? _settleProposal;
 
@@ -86,7 +87,21 @@ public sealed partial class LeaderLoop
         foreach (var node in _graces.Keys.Where(node => !_state.Running.Graces.ContainsKey(node)).ToList())
         {
             _graces.Remove(node);
+            _graceEndedAt[node] = _now;
         }
+    }
+
+    /// <summary>Returns how long ago the last lease of a silent node expired at the latest, or zero if it may be valid.</summary>
+    private TimeSpan FencedFor(NodeId node)
+    {
+        var sinceExpiry = _view.SilenceOf(node, _now) - HealthTiming.WaitFor(Timing.MaxLease);
+        if (sinceExpiry <= TimeSpan.Zero || _graces.ContainsKey(node))
+        {
+            return TimeSpan.Zero;
+        }
+
+        // The grace period of a planned stop extends the leases.
+        return _graceEndedAt.TryGetValue(node, out var endedAt) && _now - endedAt < sinceExpiry ? _now - endedAt : sinceExpiry;
     }
 
     /// <summary>

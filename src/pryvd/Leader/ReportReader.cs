@@ -96,6 +96,7 @@ internal static class ReportReader
                     {
                         Lineage = item.Lineage,
                         Term = item.Term,
+                        HistoryMs = item.HistoryMs,
                         PreUpdate = item.KeptVersion > 0 ? new PreUpdateSnapshot(item.KeptVersion, item.KeptMomentMs) : null,
                     }
                 ),

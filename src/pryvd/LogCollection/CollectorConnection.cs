@@ -25,8 +25,9 @@ internal sealed class CollectorConnection(
     private readonly Dictionary<string, DateTimeOffset> _lastWarned = new(StringComparer.Ordinal);
 
     /// <param name="shouldContinue">Whether this is still the collector to send to.</param>
+    /// <param name="onSent">Called whenever each source has had its turn without an error.</param>
     /// <exception cref="RpcException">The collector is unreachable or rejects the lines.</exception>
-    public async Task RunAsync(Func<bool> shouldContinue, CancellationToken cancel)
+    public async Task RunAsync(Func<bool> shouldContinue, Action onSent, CancellationToken cancel)
     {
         while (shouldContinue())
         {
@@ -36,6 +37,7 @@ internal sealed class CollectorConnection(
                 sent += await SendNextAsync(backlog, cancel);
             }
 
+            onSent();
             if (sent > 0)
             {
                 backlogs.Save();

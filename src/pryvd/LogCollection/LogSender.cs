@@ -11,6 +11,8 @@ namespace Pryvd.LogCollection;
 /// <summary>Sends the logs of this node's instances and daemon to a collector of its datacenter, if there is one.</summary>
 internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLogSink daemonLog)
 {
+    private const string TaskName = "log shipping";
+
     /// <summary>How often the node checks whether there is a collector.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -31,7 +33,7 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
         using var end = new CancellationTokenSource();
         var ended = session.Ended.ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
         await session.Faults.RunWithRestartAsync(
-            new PeriodicTask("log shipping", PollInterval, SendOnceAsync),
+            new PeriodicTask(TaskName, PollInterval, SendOnceAsync),
             session.Ended,
             end.Token
         );
@@ -42,10 +44,13 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
     {
         var collector = Choose();
         daemonLog.IsEnabled = collector is not null;
-        if (collector is not null)
+        if (collector is null)
         {
-            await TrySendAsync(collector, cancel);
+            session.Problems.Set(TaskName, null);
+            return;
         }
+
+        await TrySendAsync(collector, cancel);
     }
 
     private Node? Choose() =>
@@ -63,7 +68,11 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
                 .CollectLogs(cancellationToken: cancel);
             await call.ResponseHeadersAsync.WaitAsync(CollectorConnection.ResponseTimeout, cancel);
             LogOnce($"Logs of this node are collected on {collector.Name}");
-            await new CollectorConnection(host, _backlogs, call).RunAsync(() => Choose()?.Id == collector.Id, cancel);
+            await new CollectorConnection(host, _backlogs, call).RunAsync(
+                () => Choose()?.Id == collector.Id,
+                () => session.Problems.Set(TaskName, null),
+                cancel
+            );
         }
         catch (Exception failure)
         {
@@ -72,9 +81,10 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
             if (!cancel.IsCancellationRequested)
             {
                 _avoidUntil[collector.Id] = host.Clock.GetUtcNow() + FailureBackoff;
-                LogOnce(
-                    $"Logs of this node are queued locally, because sending to {collector.Name} failed: {(failure is RpcException { Status.Detail: { Length: > 0 } detail } ? detail : failure.Message)}"
-                );
+                var error = failure is RpcException { Status.Detail: { Length: > 0 } detail } ? detail : failure.Message;
+                var reason = $"sending to {collector.Name} failed: {error}";
+                LogOnce($"Logs of this node are queued locally, because {reason}");
+                session.Problems.Set(TaskName, new NodeWarning(NodeWarningKind.LogCollectionFailed) { Detail = reason });
             }
         }
     }

@@ -78,6 +78,22 @@ public enum NodeWarningKind
     /// </summary>
     MountBlocksCleanup,
 
+    /// <summary>The clock differs from the cluster time. <c>Subject</c> is the direction, <c>Detail</c> the amount.</summary>
+    ClockWrong,
+
+    LogCollectionFailed,
+
+    TagPluginFailed,
+
+    /// <summary>A snapshot of a standby could not be kept. <c>Subject</c> contains the instance id.</summary>
+    HistoryFailed,
+
+    /// <summary>
+    /// A task on the users of an instance fails. <c>Subject</c> contains the instance id. <c>Detail</c> names the task and omits
+    /// the error, which may contain a user's name.
+    /// </summary>
+    UserTaskFailed,
+
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 }

@@ -22,8 +22,19 @@ internal static class IncidentPlanner
 
     private static readonly TimeSpan Retention = TimeSpan.FromDays(30);
 
+    /// <summary>A leader stops trying to record the outage before its election after this time.</summary>
+    private static readonly TimeSpan MaxOutageAge = TimeSpan.FromHours(1);
+
+    public static readonly string LeaderOutageKey = LeaderOutage("").Key;
+
     /// <summary>Returns the command that updates the recorded incidents, or null if nothing has changed.</summary>
-    public static RecordIncidents? Plan(ClusterState state, AlertTracker tracker, long nowMs)
+    /// <param name="leaderless">The period without a leader that ended with this leader's election, or null.</param>
+    public static RecordIncidents? Plan(
+        ClusterState state,
+        AlertTracker tracker,
+        long nowMs,
+        (long SinceMs, long EndedMs)? leaderless = null
+    )
     {
         var command = new RecordIncidents();
         command.Remove.AddRange(Expired(state, nowMs).Select(incident => incident.Id));
@@ -34,6 +45,12 @@ internal static class IncidentPlanner
 
         var openByKey = open.ToLookup(incident => incident.Key);
         var (openCount, count) = (open.Count, state.Incidents.Count - command.Remove.Count);
+        if (leaderless is { } period && count < Incident.MaxCount && ToIncident(state, period, nowMs) is { } outage)
+        {
+            command.Put.Add(IncidentCommand.ToRecord(outage));
+            count++;
+        }
+
         foreach (var notice in tracker.Firing)
         {
             if (openByKey[notice.Key].FirstOrDefault() is { } known)
@@ -82,6 +99,28 @@ internal static class IncidentPlanner
             || name == subject[(subject.IndexOf('/', StringComparison.Ordinal) + 1)..]
             || name == Notice.TopicOf(incident.Key);
     }
+
+    /// <summary>Returns null if the outage is already recorded. Its times vary slightly from call to call.</summary>
+    private static Incident? ToIncident(ClusterState state, (long SinceMs, long EndedMs) outage, long nowMs)
+    {
+        var middleMs = (outage.SinceMs + outage.EndedMs) / 2;
+        if (
+            nowMs - outage.EndedMs > MaxOutageAge.TotalMilliseconds
+            || state.Incidents.Values.Any(incident => incident.Key == LeaderOutageKey && incident.EndedMs > middleMs)
+        )
+        {
+            return null;
+        }
+
+        var notice = LeaderOutage(
+            $"The cluster had no leader from {ClusterTimeText.Format(outage.SinceMs)} to "
+                + $"{ClusterTimeText.Format(outage.EndedMs)}. Nothing could be changed, and instances with automatic failover "
+                + "did not serve."
+        );
+        return Incident.From(notice, outage.SinceMs) with { EndedMs = outage.EndedMs };
+    }
+
+    private static Notice LeaderOutage(string text) => new(AlertCode.NoLeader, "cluster/leader", text);
 
     /// <summary>
     /// Returns the incidents to delete. Acknowledged data-loss incidents are deleted last, because their records prevent the same

@@ -102,6 +102,8 @@ internal sealed record Notification(
     private string Summary =>
         Firing.Count switch
         {
+            0 when Resolved.FirstOrDefault(alert => alert is { WasNotified: false, Worst.IsCritical: true }) is { } unsent =>
+                $"Resolved: {unsent.Worst!.Text}",
             0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",
             0 => $"Resolved: {Notice.NameOf(Resolved[0].Key)}{(Resolved.Count > 1 ? $" and {Resolved.Count - 1} more" : "")}",
             1 => Firing[0].Text,

@@ -44,6 +44,9 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// <summary>When each resolved alert ended, by key, until its resolution is sent.</summary>
     private Dictionary<string, long> _endedMs = [];
 
+    /// <summary>Outages of the leader that ended until this cluster time have been sent, or are waiting to be sent.</summary>
+    private long _outagesUntilMs = recorded.SentMs;
+
     private TimeSpan _nextUrgentTry;
     private NotificationState _recorded = recorded;
     private TimeSpan? _pendingSince;
@@ -76,7 +79,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     {
         Current = Current with { Open = UpdateOpenAlerts(tracker, wants, isSilenced, nowMs) };
         _endedMs = Current
-            .Open.Where(item => tracker.IsResolved(item.Key))
+            .Open.Where(item => tracker.IsResolved(item.Key) || item.Key == IncidentPlanner.LeaderOutageKey)
             .ToDictionary(
                 item => item.Key,
                 item => _endedMs.GetValueOrDefault(item.Key, AlertTracker.EndedMs(item.Value.SinceMs, nowMs))
@@ -113,6 +116,27 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         return MayTry(at) && !IsThrottled(nowMs) ? notification : null;
     }
 
+    /// <summary>Queues the recorded periods without a leader, which no node could report while they lasted.</summary>
+    public void AddLeaderOutages(IEnumerable<Incident> recordedIncidents, Func<Notice, bool> wants)
+    {
+        foreach (var outage in recordedIncidents.Where(incident => incident.Code == AlertCode.NoLeader.Name))
+        {
+            if (outage.EndedMs <= _outagesUntilMs || outage.ToNotice() is not { } notice || !wants(notice))
+            {
+                continue;
+            }
+
+            // An earlier outage with the same key is sent first.
+            if (Current.Open.TryGetValue(outage.Key, out var waiting) && waiting.SinceMs != outage.SinceMs)
+            {
+                return;
+            }
+
+            Current = Current with { Open = Current.Open.SetItem(outage.Key, new OpenAlert(outage.SinceMs, IsNotified: false)) };
+            (_worst[outage.Key], _endedMs[outage.Key], _outagesUntilMs) = (notice, outage.EndedMs, outage.EndedMs);
+        }
+    }
+
     public bool MayTry(TimeSpan at) => at >= _nextTry;
 
     public void OnSent(Notification notification, long nowMs)
@@ -136,6 +160,10 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         OnReachable();
     }
 
+    /// <summary>Keeps the rejection as an error until a mail reaches all recipients or the receiver's setting changes.</summary>
+    public void OnRecipientsRejected(string reason) =>
+        (Current, _isDue) = (Current with { Error = NotificationState.RejectedError(reason) }, true);
+
     /// <summary>Clears the error and the retry backoff, because the receiver is reachable.</summary>
     public void OnReachable()
     {
@@ -148,7 +176,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     public void OnFailed(string error, TimeSpan at)
     {
         _nextTry = at + (_failures < 5 ? InitialRetryDelay * (1 << _failures) : MaxRetryDelay);
-        if (++_failures >= FailuresBeforeError && Current.Error.Length == 0)
+        if (++_failures >= FailuresBeforeError && (Current.Error.Length == 0 || Current.HasRejectedRecipients))
         {
             (Current, _isDue) = (Current with { Error = error }, true);
         }

@@ -20,6 +20,7 @@ public abstract class ClusterSession : IAsyncDisposable
     private protected ClusterSession(SessionContext context, StateStore store, bool hasLog)
     {
         (Context, Store, Faults) = (context, store, new FaultTracker(context.Logger, context.Clock));
+        Problems = new LastingProblems(context.Clock);
         Time = new ClusterClock(context.Clock, store.Read().State.TimeMs);
         Certificates = new PeerCertificates(context.Identity.Authority, serial => Store.Read().IsRevoked(serial));
         Channels = new PeerChannels(
@@ -58,6 +59,8 @@ public abstract class ClusterSession : IAsyncDisposable
     public PeerNotices Notices { get; } = new();
 
     public FaultTracker Faults { get; }
+
+    public LastingProblems Problems { get; }
 
     public string NodeId => Identity.Cluster.NodeId;
 

@@ -106,6 +106,8 @@ public sealed class MemberSession : ClusterSession
     /// </summary>
     public TimeSpan LedFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _ledSince));
 
+    public LeaderAbsence Absence { get; } = new(TimeProvider.System);
+
     public override Task LeaderMoved => _leaderMoved.Task;
 
     public override TimeSpan? LeaderSilence
@@ -194,6 +196,7 @@ public sealed class MemberSession : ClusterSession
         {
             var now = Stopwatch.GetTimestamp();
             Volatile.Write(ref _lastLeaderContact, now);
+            Absence.OnLeaderHeard();
             _age.RecordCommit(commit, Store.Applied, now);
         }
 
@@ -339,6 +342,7 @@ public sealed class MemberSession : ClusterSession
 
     private void OnChanged(ReplicaStatus status)
     {
+        Absence.OnRoleChanged(leads: status.Role == RaftRole.Leader);
         if (Leads)
         {
             Pulls.Shrink(TreeShape.Capacity(leads: true, status.Configuration.Members.Count));

@@ -20,6 +20,9 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 
     public const string Token = "0123456789abcdef0123";
 
+    /// <summary>The limit for every step in the browser, which is slow on a busy machine.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+
     private readonly TestCluster _nodes = new(new SinkOutput(sink));
     private IBrowser? _browser;
 
@@ -41,27 +44,22 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 
         var browser = LaunchAsync();
         var (guarded, open) = (FreePort(), FreePort());
+        while (open == guarded)
+        {
+            open = FreePort();
+        }
+
         _nodes.Add();
         await Task.WhenAll(
-            Leader.StartAsync(
-                "--datacenter",
-                "a",
-                "--duty",
-                "manager",
-                "--duty",
-                "worker",
-                "--duty",
-                "logs",
-                "--http",
-                guarded,
-                "--http-certificate",
-                Write("http.pem", Certificate()),
-                "--http-token-file",
-                Write("tokens", $"ann operate {Token}\n")
-            ),
+            Leader.StartAsync([
+                .. "--datacenter a --duty manager --duty worker --duty logs".Split(' '),
+                .. OperatorFlags(Leader, guarded, validDays: 90),
+            ]),
             _nodes.Add().StartAsync("--datacenter", "b", "--http", open)
         );
-        (await Follower.JoinAsync(Leader, await _nodes.InitAsync())).Ok();
+        var token = await _nodes.InitAsync();
+        (await Leader.Cli(["var", "set", .. AlertClusterTest.PatientSettings])).Ok();
+        (await Follower.JoinAsync(Leader, token)).Ok();
         await RunAsync();
         (Address, OperatorAddress) = ($"http://{open}/", $"https://{guarded}/");
         _browser = await browser;
@@ -79,6 +77,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
             new LaunchOptions
             {
                 ExecutablePath = BrowserFactAttribute.Browser,
+                Timeout = (int)Timeout.TotalMilliseconds,
                 Args =
                 [
                     "--no-sandbox",
@@ -90,16 +89,58 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
             }
         );
 
+    /// <summary>Returns the flags with which a node admits the operator ann over TLS.</summary>
+    public static string[] OperatorFlags(Node node, string address, int validDays = 1) =>
+        [
+            "--http",
+            address,
+            "--http-certificate",
+            Write(node, "http.pem", Certificate(validDays)),
+            "--http-token-file",
+            Write(node, "tokens", $"ann operate {Token}\n"),
+        ];
+
+    public static async Task<IPage> OpenAsync(IBrowser browser)
+    {
+        var page = await browser.NewPageAsync();
+        page.DefaultTimeout = (int)Timeout.TotalMilliseconds;
+        await page.AuthenticateAsync(new Credentials { Username = "ann", Password = Token });
+        return page;
+    }
+
     /// <summary>Opens a new tab.</summary>
-    public Task<IPage> OpenAsync() => _browser!.NewPageAsync();
+    public Task<IPage> OpenAsync() => OpenAsync(_browser!);
+
+    /// <summary>
+    /// Waits for an enabled element and clicks it. Both happen in one script, because the page may redraw the element.
+    /// </summary>
+    /// <param name="label">The element's text, or empty for the first element.</param>
+    public static Task ClickAsync(IPage page, string selector, string label = "") =>
+        Until.Holds(
+            $"{selector} {label} is clicked",
+            () =>
+                page.EvaluateFunctionAsync<bool>(
+                    """
+                    (selector, label) => {
+                      const found = [...document.querySelectorAll(selector)].find(one => !one.disabled && one.textContent.includes(label));
+                      found?.click();
+                      return Boolean(found);
+                    }
+                    """,
+                    selector,
+                    label
+                ),
+            Timeout
+        );
 
     /// <summary>
     /// Starts an instance on n1 that prints malicious lines, and writes an access log as a proxy in front of it would.
     /// </summary>
     private async Task RunAsync()
     {
-        var text = Write("hostile", Hostile + "\n");
+        var text = Write(Leader, "hostile", Hostile + "\n");
         var file = Write(
+            Leader,
             "talker.yaml",
             $$"""
             component: talker
@@ -122,20 +163,20 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         (await Leader.Cli("component", "apply", file, "--yes")).Ok();
     }
 
-    private string Write(string name, string text)
+    private static string Write(Node node, string name, string text)
     {
-        var path = Leader.PathOf(name);
+        var path = node.PathOf(name);
         File.WriteAllText(path, text);
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         return path;
     }
 
-    private static string Certificate()
+    private static string Certificate(int validDays)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var certificate = new CertificateRequest("CN=n1", key, HashAlgorithmName.SHA256).CreateSelfSigned(
             DateTimeOffset.UtcNow.AddDays(-1),
-            DateTimeOffset.UtcNow.AddDays(1)
+            DateTimeOffset.UtcNow.AddDays(validDays)
         );
         return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
     }

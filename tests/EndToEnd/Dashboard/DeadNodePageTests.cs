@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using EndToEnd.Components;
+using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using PuppeteerSharp;
 using Xunit.Abstractions;
@@ -10,42 +11,67 @@ namespace EndToEnd.Dashboard;
 /// The dashboard on three screen sizes, before and after the node of a database dies. Set PRYVD_SCREENSHOTS to a folder to get a
 /// picture of each.
 /// </summary>
-public sealed class DeadNodePageTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTest(output)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
     private static readonly (int Width, int Height)[] Screens = [(390, 844), (820, 1180), (1440, 800)];
 
-    [BrowserFact]
-    public async Task V1_a_database_on_a_dead_node_comes_first_and_no_text_is_cut_off()
+    [LabFact(BrowserFactAttribute.Browser, "rsync", "mkfs.btrfs")]
+    public async Task V1_a_database_on_a_dead_node_comes_first_and_its_lost_writes_can_be_acknowledged()
     {
-        var address = DashboardSite.FreePort();
-        await Task.WhenAll(Nodes.Add().StartAsync("--http", address), Nodes.Add().StartAsync(), Nodes.Add().StartAsync());
-        (await Nodes[1].JoinAsync(Nodes[0], await Nodes.InitAsync())).Ok();
-        (await Nodes[2].JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]))).Ok();
+        // History needs a file system on which copies share their blocks.
+        var (disk, address) = (Own(new LabDisk(2_048, fileSystem: "btrfs")), DashboardSite.FreePort());
+        var first = Nodes.Add();
+        var others = "ab".Select(name =>
+            Nodes.Add(habitat: new() { Disk = Directory.CreateDirectory($"{disk.Mount}/{name}").FullName })
+        );
+        await Task.WhenAll([
+            first.StartAsync(DashboardSite.OperatorFlags(first, address, validDays: 90)),
+            .. others.Select(node => node.StartAsync()),
+        ]);
+        var token = await Nodes.InitAsync();
+        await RunAsync(["var", "set", "pryvd.standby.after=10m", .. PatientSettings]);
+        (await Nodes[1].JoinAsync(first, token)).Ok();
+        (await Nodes[2].JoinAsync(first, await TestCluster.TokenAsync(first))).Ok();
         await Nodes.VotersAsync(3);
-        (await Nodes[0].Cli("var", "set", "pryvd.standby.after=10m", "pryvd.hold_ms=10000")).Ok();
-        var file = Nodes[0].PathOf("app.yaml");
-        await File.WriteAllTextAsync(
-            file,
-            $"{AlertTests.Database}---\ncomponent: api\ncount: 6\ncommand: [sleep, infinity]\nhome: anywhere\n"
+        await StartComponentsAsync(
+            "component: api\ncount: 6\ncommand: [sleep, infinity]\nhome: anywhere\nbackup: false\n"
                 + "constraints: [{ tag: node, is: n1 }]\nupdate: { healthy_for: 1s }"
         );
-        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m")).Ok();
+
+        // The standby must be on one of the other nodes.
+        await RunAsync("node", "cordon", "n1");
+        await StartComponentsAsync(AlertTests.Database);
         var home = await AlertTests.HomeWithStandbyAsync(Nodes);
+        await RunAsync("node", "restore", "n1");
+        await WaitAsync("the list of components shows the history", async () =>
+            (await first.Cli("component", "list")).Out.Contains(", history ", StringComparison.Ordinal)
+        );
 
         await using var browser = await DashboardSite.LaunchAsync();
-        await using var page = await browser.NewPageAsync();
+        await using var page = await DashboardSite.OpenAsync(browser);
         var errors = new ConcurrentQueue<string>();
         page.PageError += (_, failure) => errors.Enqueue(failure.Message);
-        await page.GoToAsync($"http://{address}/");
+        await page.GoToAsync($"https://{address}/");
         await LookAsync(page, "healthy", "nodes", "api/5");
-        await LookAsync(page, "healthy", "components/db", @"The writes of the last \d+ \w+ would be lost[\s\S]*History");
+        await LookAsync(
+            page,
+            "healthy",
+            "components/db",
+            @"The writes of the last \d+ \w+ would be lost[\s\S]*History\s+\d+ snapshots?, back to "
+        );
 
         NodeProcesses.KillAll(home);
         await LookAsync(page, "dead", "nodes", @"Alerts\s+db/0\s+down\s[\s\S]*down since [^,]+, fails over in \d+ min");
         Assert.Equal("row bad", await ReadAsync(page, "document.querySelector('#list [role=option]').className"));
         await LookAsync(page, "dead", "components/db", "Next: pryvd component explain db/0");
+
+        await RunAsync("var", "set", "pryvd.standby.after=1s");
+        await LookAsync(page, "loss", "nodes", "db/0 failed over to");
+        await DashboardSite.ClickAsync(page, "#list [role=option]", "db/0 failed over to");
+        await DashboardSite.ClickAsync(page, "#panel .actions button", "Acknowledge");
+        await DashboardSite.ClickAsync(page, "dialog .go");
+        await EndsAsync("writes_lost");
+        await ShowsAsync(page, "the loss is gone", "!document.getElementById('list').innerText.includes('failed over to')");
         Assert.Empty(errors);
     }
 
@@ -56,25 +82,34 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : ClusterTest(ou
         foreach (var (width, height) in Screens)
         {
             await page.SetViewportAsync(new ViewPortOptions { Width = width, Height = height });
-            await Until.Holds(
+            await ShowsAsync(
+                page,
                 $"{location} shows {pattern} at a width of {width}",
-                async () => await ReadAsync(page, $"RegExp(String.raw`{pattern}`).test(document.body.innerText)") == "true",
-                Timeout
+                $"RegExp(String.raw`{pattern}`).test(document.body.innerText)"
             );
-            await Until.Holds($"the rows of {location} fit a width of {width}", async () => await ReadAsync(
-                    page,
-                    """
-                    [...document.querySelectorAll('.row > :is(.b, .c, .d)')].every(cell => cell.scrollWidth <= cell.clientWidth + 1)
-                      && [...document.querySelectorAll('.row')].map(row => row.getBoundingClientRect())
-                        .every((box, index, all) => index === 0 || Math.abs(box.top - all[index - 1].bottom) <= 1)
-                    """
-                ) == "true");
+            await ShowsAsync(
+                page,
+                $"the rows of {location} fit a width of {width}",
+                """
+                [...document.querySelectorAll('.row > :is(.b, .c, .d)')].every(cell => cell.scrollWidth <= cell.clientWidth + 1)
+                  && [...document.querySelectorAll('.row')].map(row => row.getBoundingClientRect())
+                    .every((box, index, all) => index === 0 || Math.abs(box.top - all[index - 1].bottom) <= 1)
+                """
+            );
             if (Environment.GetEnvironmentVariable("PRYVD_SCREENSHOTS") is { } folder)
             {
                 await page.ScreenshotAsync(Path.Combine(folder, $"{name}-{location.Split('/')[0]}-{width}.png"));
             }
         }
     }
+
+    private static Task<TimeSpan> ShowsAsync(IPage page, string what, string script) =>
+        Until.Holds(
+            what,
+            async () => await ReadAsync(page, script) == "true",
+            DashboardSite.Timeout,
+            TimeSpan.FromMilliseconds(100)
+        );
 
     private static Task<string> ReadAsync(IPage page, string script) => page.EvaluateExpressionAsync<string>($"String({script})");
 }

@@ -65,6 +65,8 @@ public sealed class Node : IDisposable
 
     public Events.EventsClient Events => new(_channel);
 
+    public Jobs.JobsClient Jobs => new(_channel);
+
     public Routes.RoutesClient Routes => new(_channel);
 
     public Users.UsersClient Users => new(_channel);

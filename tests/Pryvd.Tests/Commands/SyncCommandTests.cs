@@ -43,6 +43,21 @@ public sealed class SyncCommandTests
         Assert.All(new[] { 0, 1, 2 }, copy => Assert.False(Copy(copy).InSync));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_promotion_is_recorded_as_a_possible_loss_only_if_the_primary_was_lost(bool isLost)
+    {
+        if (isLost)
+        {
+            Assert.Equal("ok", _records.Apply(Make.State("n1", "ready", "unreachable")).Code);
+            Assert.Equal("ok", _records.Apply(Make.State("n1", "unreachable", "dead")).Code);
+        }
+
+        Decide("promote", 1);
+        Assert.Equal(isLost ? ["replica_promoted"] : [], _records.State.Incidents.Values.Select(incident => incident.Code));
+    }
+
     /// <summary>M14: the node's disk may be an older copy.</summary>
     [Fact]
     public void A_follower_whose_node_rejoins_as_a_new_member_is_no_longer_in_sync()

@@ -14,14 +14,70 @@ public sealed class AlertLifecycleTests
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    public static TheoryData<string> Situations => [.. All.Keys];
+    /// <summary>Alerts of a node that has no leader, each with the alert that a receiver gets in its place.</summary>
+    private static readonly Dictionary<string, AlertCode> Substitutes = new()
+    {
+        ["no_leader"] = AlertCode.NoLeader,
+        ["leased_instances_stopped"] = AlertCode.NoLeader,
+        ["disk_unverified"] = AlertCode.NoLeader,
+        ["no_upstream"] = AlertCode.NodeDead,
+    };
+
+    public static TheoryData<string> Situations =>
+        [.. AlertSituations.Names.Except(Substitutes.Keys).Where(name => CodeOf(name).Severity != AlertSeverity.Info)];
+
+    public static TheoryData<string> InfoSituations =>
+        [.. AlertSituations.Names.Where(name => CodeOf(name).Severity == AlertSeverity.Info)];
+
+    public static TheoryData<string> LeaderlessSituations => [.. Substitutes.Keys];
+
+    /// <summary>The test notification is not an alert of the cluster; <see cref="ReceiverTests"/> sends it.</summary>
+    [Fact]
+    public void Every_alert_code_has_a_situation() =>
+        Assert.Equal([AlertCode.Test], AlertCode.All.Except(AlertSituations.Names.Select(CodeOf)));
+
+    [Theory]
+    [MemberData(nameof(InfoSituations))]
+    public void An_info_is_shown_until_it_ends_and_is_never_sent(string situation)
+    {
+        var rig = RigFor(situation);
+        rig.Run(5 * Minute);
+        Assert.Equal(CodeOf(situation), Assert.Single(rig.Active).Code);
+
+        (rig.Cluster, rig.Facts) = (StateOf(null), AlertRig.HealthyFacts);
+        rig.Run(5 * Minute);
+        Assert.Equal((0, 0), (rig.Active.Count, rig.Sent.Count));
+    }
+
+    [Theory]
+    [MemberData(nameof(LeaderlessSituations))]
+    public void An_alert_of_a_node_without_a_leader_is_shown_there_and_a_leader_sends_its_cause(string situation)
+    {
+        var rig = RigFor(situation);
+        Assert.Single(rig.Active, alert => alert.Code == CodeOf(situation));
+
+        (rig.Cluster, rig.Facts) = (StateOf(null), AlertRig.HealthyFacts);
+        if (Substitutes[situation] == AlertCode.NoLeader)
+        {
+            rig.SkipWithoutLeader(5 * Minute);
+        }
+        else
+        {
+            rig.Cluster = StateOf(Substitutes[situation].Name);
+            rig.Run(2 * Minute);
+            rig.Cluster = StateOf(null);
+        }
+
+        rig.Run(5 * Minute);
+        Assert.Empty(rig.Active);
+        Assert.Equal(Substitutes[situation], Assert.Single(rig.Sent[^1].Resolved).Worst?.Code);
+    }
 
     [Theory]
     [MemberData(nameof(Situations))]
     public void An_alert_is_shown_and_sent_and_ends_when_its_cause_is_fixed(string situation)
     {
-        var code = AlertCode.Find(situation.Split(':')[0])!;
-        var rig = new AlertRig(StateOf(situation));
+        var (code, rig) = (CodeOf(situation), RigFor(situation));
         rig.Run(2 * Minute);
 
         var shown = Assert.Single(rig.Active, alert => alert.Code == code);
@@ -32,7 +88,7 @@ public sealed class AlertLifecycleTests
             Assert.Contains(part, sent.Text, StringComparison.Ordinal)
         );
 
-        rig.Cluster = StateOf(null);
+        (rig.Cluster, rig.Facts) = (StateOf(null), AlertRig.HealthyFacts);
         Assert.Equal(code.IsLoss, rig.Active.Count > 0);
         if (code.IsLoss)
         {
@@ -89,6 +145,18 @@ public sealed class AlertLifecycleTests
         Assert.Equal(0, rig.Acknowledge("web"));
         Assert.Equal(1, rig.Acknowledge("db"));
         Assert.Empty(rig.Active);
+    }
+
+    [Fact]
+    public void The_lost_writes_end_when_the_lease_of_the_old_node_expired()
+    {
+        var job = Failover(1, Make.StartMs).With(JobField.Integer("fenced_ms"), Make.StartMs - 135_000);
+
+        Assert.Contains(
+            "Writes between 2027-01-15 07:57:00 UTC and 2027-01-15 07:57:45 UTC are lost",
+            Assert.Single(new AlertRig(WithJob(StateOf(null), job)).Active).Text,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Pryv.Consensus.Membership;
 using Pryv.Internal.V1;
 using Pryvd.Api;
 using Pryvd.Commands;
@@ -5,6 +6,7 @@ using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Notify;
+using Pryvd.Sessions;
 using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Notify;
@@ -20,12 +22,33 @@ internal sealed class AlertRig
     private readonly MemoryRecords _records = new();
     private AlertTracker _tracker = new();
     private NotificationScheduler _scheduler = new(NotificationState.Initial("ops"), []);
+    private (long SinceMs, long EndedMs)? _leaderless;
 
     public AlertRig(ClusterState cluster)
     {
         Cluster = cluster;
         _records.Apply(Make.Bootstrap());
+        if (cluster.Incidents.Count > 0)
+        {
+            Apply(new RecordIncidents { Put = { cluster.Incidents.Values.Select(item => IncidentCommand.ToRecord(item)) } });
+        }
     }
+
+    /// <summary>What the node of db/0 knows besides the state, if nothing is wrong.</summary>
+    public static LocalFacts HealthyFacts =>
+        new(
+            new NodeId("id-n1"),
+            new Pryv.V1.StatusReply
+            {
+                Node = "leader",
+                Quorum = true,
+                Timing = new Pryv.V1.Timing(),
+            },
+            Configuration.Empty,
+            new DiskTrust()
+        );
+
+    public LocalFacts Facts { get; set; } = HealthyFacts;
 
     /// <summary>The state without the incidents, which the rig keeps itself.</summary>
     public ClusterState Cluster { get; set; }
@@ -45,7 +68,7 @@ internal sealed class AlertRig
         Incidents.Active(
             State,
             NodeNotices
-                .FromState(State, NowMs, new NodeDowntime(State, _ => NodeHistory))
+                .Collect(State, NowMs, new NodeDowntime(State, _ => NodeHistory), Facts)
                 .Concat(NodeConditionNotices.Collect(State, new NodeId("elsewhere"), own: null))
         );
 
@@ -56,6 +79,15 @@ internal sealed class AlertRig
     /// <summary>Moves the time forward without a leader that looks at the alerts.</summary>
     public void Skip(TimeSpan time) => NowMs += (long)time.TotalMilliseconds;
 
+    /// <summary>Moves the time forward without a leader, and then elects one that has noticed the outage.</summary>
+    public void SkipWithoutLeader(TimeSpan time)
+    {
+        var sinceMs = NowMs;
+        Skip(time);
+        ChangeLeader();
+        _leaderless = (sinceMs, NowMs);
+    }
+
     public void Run(TimeSpan time)
     {
         for (var passed = TimeSpan.Zero; passed < time; passed += Step)
@@ -64,15 +96,18 @@ internal sealed class AlertRig
             var at = TimeSpan.FromMilliseconds(NowMs);
             _tracker.Update(Active, at);
             Send(at);
-            if (IncidentPlanner.Plan(State, _tracker, NowMs) is { } command)
+            if (IncidentPlanner.Plan(State, _tracker, NowMs, _leaderless) is { } command)
             {
                 Apply(command);
             }
         }
     }
 
-    public void ChangeLeader() =>
+    public void ChangeLeader()
+    {
         (_tracker, _scheduler) = (new AlertTracker(), new NotificationScheduler(_scheduler.Current, State.Incidents.Values));
+        _leaderless = null;
+    }
 
     /// <summary>Returns the number of incidents that were acknowledged.</summary>
     public int Acknowledge(params string[] names)
@@ -87,6 +122,7 @@ internal sealed class AlertRig
 
     private void Send(TimeSpan at)
     {
+        _scheduler.AddLeaderOutages(State.Incidents.Values, _ => true);
         if (_scheduler.Next("prod", _tracker, _ => true, _ => false, at, NowMs) is not { } notification)
         {
             return;

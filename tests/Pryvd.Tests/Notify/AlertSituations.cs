@@ -1,12 +1,17 @@
 using System.Collections.Immutable;
 using Pryv.Consensus;
+using Pryv.Consensus.Membership;
+using Pryvd.Api;
+using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Receivers;
 using Pryvd.Operations;
 using Pryvd.Tests.Commands;
+using Pryvd.Tests.Networking;
 using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Notify;
@@ -105,7 +110,64 @@ internal static class AlertSituations
             },
         ["receiver_unreadable"] = FailDelivery(NotificationState.UnreadableError("wrong key")),
         ["delivery_failed"] = FailDelivery("connection refused"),
+        ["recipient_rejected"] = FailDelivery(NotificationState.RejectedError("550 User unknown")),
+        ["clock_wrong"] = Warn(NodeWarningKind.ClockWrong, "behind"),
+        ["log_collection_failed"] = Warn(NodeWarningKind.LogCollectionFailed, ""),
+        ["tag_plugin_failed"] = Warn(NodeWarningKind.TagPluginFailed, ""),
+        ["history_failed"] = Warn(NodeWarningKind.HistoryFailed, "db/0"),
+        ["user_task_failed"] = Warn(NodeWarningKind.UserTaskFailed, "db/0"),
+        ["replica_promoted"] = world =>
+        {
+            world.Change(Db, db => db with { Role = InstanceRole.Primary });
+            world.SetState("n1", NodeState.Dead);
+            var follower = world.State.Running.Assignments.Find(Db)! with { Node = world.Node("n2").Id };
+            var incident = ReplicaLosses.Find(world.State, follower, Make.StartMs)!;
+            return world.State with { Incidents = world.State.Incidents.Add(incident.Id, incident) };
+        },
+        ["network_link_broken"] = WithNetwork(Warn(NodeWarningKind.NetworkLinkBroken, "n2")),
+        ["network_setup_failed"] = WithNetwork(Warn(NodeWarningKind.NetworkSetupFailed, "nft is missing")),
+        ["port_exposed"] = With(world =>
+        {
+            world.AddNode("n4", new NodeCapacity(80_000, 80_000), host: "203.0.113.5");
+            world.PutComponent(Specs.Files.One("component: web\ncommand: [serve]\ncount: 4\nports: { http: 80 }"));
+            world.Settle();
+        }),
+        ["job_running"] = world => WithJob(world.State, Job("roll") with { State = JobState.Running }),
+        ["mixed_versions"] = Change(node => node with { Version = "0.4.0" }),
+        ["notifications_silenced"] = With(world =>
+            world.Set(Silence.Key, Silence.ToJson(new Dictionary<string, long> { ["web"] = Make.StartMs + DayMs }))
+        ),
+        ["no_spare_voter"] = With(world => world.SetState("n3", NodeState.Dead)),
+        ["leased_instances_stopped"] = Assign(db => db with { Spec = db.Spec with { Home = HomePolicy.Anywhere } }),
+        ["disk_unverified"] = With(world => world.Change(Db, db => db with { Standby = world.Node("n2").Id })),
     };
+
+    /// <summary>For alerts that depend on what one node knows: a change of that knowledge, in addition to the state.</summary>
+    public static readonly Dictionary<string, Func<LocalFacts, LocalFacts>> Local = new()
+    {
+        ["no_leader"] = Status(status => status.Quorum = false),
+        ["leased_instances_stopped"] = Status(status => status.Quorum = false),
+        ["disk_unverified"] = Status(status => status.Quorum = false),
+        ["no_upstream"] = Status(status => status.Upstream = new Pryv.V1.Upstream()),
+        ["election_timeout_low"] = Status(status => status.Timing.RecommendedElectionMinMs = 1_000),
+        ["single_voter"] = Members([Voter(1), Voter(2) with { Role = MemberRole.Learner }]),
+        ["two_voters"] = Members([Voter(1), Voter(2)]),
+        ["no_spare_voter"] = Members([Voter(1), Voter(2), Voter(3)]),
+        ["voter_not_manager"] = Members([Voter(1), Voter(2), Voter(3) with { Wanted = WantedRole.Observer }]),
+        ["voters_changing"] = Members([Voter(1), Voter(2), Voter(3)], Voter(1)),
+        ["rejected_by_peer"] = facts => facts with { Rejections = [("id-n2", "it belongs to another cluster.")] },
+        ["internal_error:on the leader"] = facts => facts with { Faults = [("planning", "a bug")] },
+    };
+
+    public static IEnumerable<string> Names => All.Keys.Union(Local.Keys);
+
+    public static AlertCode CodeOf(string situation) => AlertCode.Find(situation.Split(':')[0])!;
+
+    public static AlertRig RigFor(string situation) =>
+        new(StateOf(All.ContainsKey(situation) ? situation : null))
+        {
+            Facts = Local.TryGetValue(situation, out var change) ? change(AlertRig.HealthyFacts) : AlertRig.HealthyFacts,
+        };
 
     /// <summary>Three nodes, of which n1 runs db/0.</summary>
     public static PlanWorld Healthy()
@@ -186,6 +248,21 @@ internal static class AlertSituations
                 ReportedWarnings = NodeWarnings.From([new NodeWarning(kind, subject, Make.StartMs + DayMs)]),
             }
         );
+
+    private static Func<PlanWorld, ClusterState> WithNetwork(Func<PlanWorld, ClusterState> situation) =>
+        world => situation(world) with { Cluster = new NetworkWorld().State.Cluster };
+
+    private static Func<LocalFacts, LocalFacts> Status(Action<Pryv.V1.StatusReply> change) =>
+        facts =>
+        {
+            change(facts.Status);
+            return facts;
+        };
+
+    private static Member Voter(uint number) => new(new MemberId(number), $"id-n{number}", "", MemberRole.Voter);
+
+    private static Func<LocalFacts, LocalFacts> Members(Member[] members, params Member[] outgoing) =>
+        facts => facts with { Configuration = new Configuration(members, outgoing) };
 
     private static Func<PlanWorld, ClusterState> FailDelivery(string error) =>
         world =>

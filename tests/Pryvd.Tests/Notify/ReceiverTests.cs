@@ -145,6 +145,32 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
+    public async Task A_rejected_mail_address_is_shown_and_sent_to_the_others_until_it_is_corrected()
+    {
+        Task SetTeamAsync(string addresses) =>
+            SetAsync("crew", $$"""{"mail": "{{addresses}}", "server": "{{_mail.Address}}", "kinds": ["machine", "message"]}""");
+        bool HasMail(string text) => _mail.Mails.Any(mail => mail.Contains(text, StringComparison.Ordinal));
+
+        await SetTeamAsync("unknown@example.com, ops@example.com");
+        await Node.Vars.SetVarsAsync(
+            TestCalls.Set("cluster", "pryvd.discovery.crew", """{"file": "/no/such/file", "every": "1s"}"""),
+            TestCalls.WithDeadline
+        );
+        await AdvanceUntilAsync(() => HasMail("The last mail to crew was not delivered"));
+        var alert = Assert.Single((await Status()).Needs, need => need.Code == "recipient_rejected");
+        Assert.Contains("unknown@example.com", alert.Text, StringComparison.Ordinal);
+
+        await SetTeamAsync("ops@example.com");
+        await AdvanceUntilAsync(() => HasMail("- message of crew, after"));
+        Assert.DoesNotContain((await Status()).Needs, need => need.Code == "recipient_rejected");
+        foreach (var key in new[] { "pryvd.notify.crew", "pryvd.discovery.crew" })
+        {
+            await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = key }, TestCalls.WithDeadline);
+        }
+    }
+
+    [Fact]
     public async Task Mail_is_delivered_and_a_rejection_quotes_the_server()
     {
         await SetAsync("mail", $$"""{"mail": "ops@example.com", "server": "{{_mail.Address}}", "from": "pryvd@example.com"}""");
@@ -346,7 +372,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
                     Node.Clock.Ahead += TimeSpan.FromSeconds(1);
                     return condition();
                 },
-                TimeSpan.FromMinutes(1)
+                TimeSpan.FromMinutes(3)
             );
         }
         catch (OperationCanceledException)

@@ -23,6 +23,8 @@ internal static class HostWarnings
 
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(14);
 
+    private static readonly TimeSpan MaxClockOffset = TimeSpan.FromMinutes(1);
+
     /// <summary>Returns the current warnings.</summary>
     /// <param name="session">Null while the node is not active in a cluster.</param>
     /// <param name="context">Null while the agent is not running.</param>
@@ -42,6 +44,11 @@ internal static class HostWarnings
         foreach (var fault in session.Faults.Active)
         {
             yield return new NodeWarning(NodeWarningKind.InternalError, fault.Work);
+        }
+
+        foreach (var warning in BackgroundProblems(session))
+        {
+            yield return warning;
         }
 
         if (dashboardUntil is { } until && until - session.Time.Now < CertificateWarningPeriod)
@@ -75,6 +82,34 @@ internal static class HostWarnings
                 context!.Standbys.Find(instance)?.Error ?? ""
             );
         }
+    }
+
+    private static IEnumerable<NodeWarning> BackgroundProblems(ClusterSession session)
+    {
+        session.Problems.Set("clock", CheckClock(session.Context.Clock.GetUtcNow() - session.Time.Now));
+        var (state, self) = (session.Store.Read().State, new NodeId(session.NodeId));
+        session.Problems.RemoveWhere(warning => IsObsolete(state, self, warning));
+        return session.Problems.Warnings;
+    }
+
+    private static NodeWarning? CheckClock(TimeSpan offset) =>
+        offset.Duration() <= MaxClockOffset
+            ? null
+            : new NodeWarning(NodeWarningKind.ClockWrong, offset > TimeSpan.Zero ? "ahead of" : "behind")
+            {
+                Detail = Age.Format((long)offset.Duration().TotalMilliseconds),
+            };
+
+    /// <summary>Whether the task that failed no longer runs on this node, and therefore cannot report a success.</summary>
+    private static bool IsObsolete(ClusterState state, NodeId self, NodeWarning warning)
+    {
+        var assignment = InstanceId.TryParse(warning.Subject, out var instance) ? state.Running.Assignments.Find(instance) : null;
+        return warning.Kind switch
+        {
+            NodeWarningKind.HistoryFailed => assignment?.Standby != self,
+            NodeWarningKind.UserTaskFailed => assignment is not { Wanted: true } || assignment.Node != self,
+            _ => false,
+        };
     }
 
     /// <summary>

@@ -51,9 +51,13 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 
     public PluginResults Results => new(Tags, Score);
 
+    /// <summary>The first error of the last run, or null.</summary>
+    public string? Error { get; private set; }
+
     /// <summary>Runs all plugins sequentially.</summary>
     public async Task RunAllAsync(CancellationToken cancel)
     {
+        Error = null;
         var plugins = Find();
         foreach (var removed in _results.Keys.Except(plugins).ToList())
         {
@@ -137,6 +141,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 
     private void Warn(string about, string message)
     {
+        Error ??= message;
         if (_warned.GetValueOrDefault(about) != message)
         {
             _warned[about] = message;

@@ -95,6 +95,7 @@ internal sealed record AgentContext
     public async Task<AgentReportReply> ReportAsync(AgentReport report, TimeSpan timeout, CancellationToken cancel)
     {
         report.ClockMs = Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        report.LeaderlessMs = (long?)(Session as MemberSession)?.Absence.ToReport.TotalMilliseconds ?? 0;
         report.Work.Add(
             Work.ResultsFor(Session.Store.Read().State, Self.Node)
                 .Select(result => new WorkReport

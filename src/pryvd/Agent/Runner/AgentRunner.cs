@@ -7,6 +7,7 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.HostInfo;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
 
@@ -346,5 +347,9 @@ internal sealed class AgentRunner(
     {
         await plugins.RunAllAsync(stop);
         _tags = plugins.Results;
+        context.Session.Problems.Set(
+            "tag plugins",
+            plugins.Error is { } error ? new NodeWarning(NodeWarningKind.TagPluginFailed) { Detail = error } : null
+        );
     }
 }

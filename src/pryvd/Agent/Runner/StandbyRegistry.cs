@@ -58,5 +58,6 @@ internal sealed class StandbyRegistry
             KeptMomentMs = item.Value.PreUpdate?.SnapshotTimeMs ?? 0,
             Lineage = item.Value.Lineage,
             Term = item.Value.Term,
+            HistoryMs = item.Value.HistoryMs,
         });
 }

@@ -28,6 +28,7 @@ internal static class DataSafetyText
                 _ => null,
             },
             safety.StandbyMs > 0 ? $"standby {AgeOf(safety.StandbyMs)}" : null,
+            safety.HistoryMs > 0 ? $"history {AgeOf(safety.HistoryMs)}" : null,
             safety.BackupMs > 0 ? $"backup {AgeOf(safety.BackupMs)} ({backup})" : null,
         ];
         var summary = string.Join(", ", parts.OfType<string>());
@@ -46,6 +47,7 @@ internal static class DataSafetyText
                 ["newest_copy"] = safety.Copy,
                 ["at_risk_since"] = Times.Rfc3339(safety.CopyMs),
                 ["standby"] = Times.Rfc3339(safety.StandbyMs),
+                ["history_since"] = Times.Rfc3339(safety.HistoryMs),
                 ["backup"] = Times.Rfc3339(safety.BackupMs),
                 ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
             };

@@ -27,7 +27,7 @@ public sealed record AlertCode(
         "no_leader",
         NoticeKind.Cluster,
         AlertSeverity.Critical,
-        "No leader is reachable from this node, so writes fail.",
+        "No leader is reachable from this node, so writes fail. The next leader reports the outage.",
         "Nothing can be changed, and failed instances are not replaced.",
         "pryvd raft peers --stale"
     );
@@ -275,6 +275,15 @@ public sealed record AlertCode(
         "pryvd component render {name}"
     );
 
+    public static readonly AlertCode UserTaskFailed = Register(
+        "user_task_failed",
+        NoticeKind.Instance,
+        AlertSeverity.Warning,
+        "Registering new users, copying a read replica or deleting removed users keeps failing.",
+        "The users that the cluster knows and the data in {name} may not match.",
+        "journalctl -u pryvd"
+    );
+
     public static readonly AlertCode FailoverBlocked = Register(
         "failover_blocked",
         NoticeKind.Instance,
@@ -391,6 +400,25 @@ public sealed record AlertCode(
         "Data that users saved in that interval is missing.",
         "pryvd data list {component}",
         isLoss: true
+    );
+
+    public static readonly AlertCode ReplicaPromoted = Register(
+        "replica_promoted",
+        NoticeKind.Standby,
+        AlertSeverity.Critical,
+        "A replica has replaced a primary whose node or data was lost, and may lack its last writes.",
+        "Acknowledged writes may be missing, unless each write waits for a replica.",
+        "pryvd component explain {name}",
+        isLoss: true
+    );
+
+    public static readonly AlertCode HistoryFailed = Register(
+        "history_failed",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "The node of a standby cannot keep snapshots of it as history.",
+        "{name} cannot be restored to a time in the gap.",
+        "pryvd data list {component}"
     );
 
     public static readonly AlertCode NoSecondCopy = Register(
@@ -529,6 +557,33 @@ public sealed record AlertCode(
         "pryvd data list"
     );
 
+    public static readonly AlertCode ClockWrong = Register(
+        "clock_wrong",
+        NoticeKind.Machine,
+        AlertSeverity.Warning,
+        "A node's clock differs from the cluster time by more than a minute.",
+        "Programs on {name} use a wrong time, and may reject valid certificates and tokens.",
+        "pryvd node show {name}"
+    );
+
+    public static readonly AlertCode LogCollectionFailed = Register(
+        "log_collection_failed",
+        NoticeKind.Machine,
+        AlertSeverity.Warning,
+        "Nodes cannot send their logs to any log collector.",
+        "Searches miss these logs, and they are lost when the local files are rotated.",
+        "pryvd node list"
+    );
+
+    public static readonly AlertCode TagPluginFailed = Register(
+        "tag_plugin_failed",
+        NoticeKind.Machine,
+        AlertSeverity.Warning,
+        "A tag plugin fails or is not run.",
+        "Instances may be placed by outdated tags of {name}.",
+        "pryvd node show {name}"
+    );
+
     public static readonly AlertCode DiscoveryFailed = Register(
         "discovery_failed",
         NoticeKind.Machine,
@@ -553,6 +608,15 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "Notifications cannot be delivered to a receiver.",
         "{name} is not told about alerts.",
+        "pryvd notify test {name}"
+    );
+
+    public static readonly AlertCode RecipientRejected = Register(
+        "recipient_rejected",
+        NoticeKind.Message,
+        AlertSeverity.Warning,
+        "The mail server rejects some of a receiver's addresses.",
+        "The rejected addresses are not told about alerts.",
         "pryvd notify test {name}"
     );
 

@@ -16,6 +16,9 @@ public sealed record StandbyCopy(long SnapshotTimeMs, int PausedMs, string Error
     /// <summary>The value of <see cref="Copies.DataHistory.StandbyTerm"/> when the standby was synced.</summary>
     public long Term { get; init; }
 
+    /// <summary>Cluster time of the oldest history snapshot on the standby node, or 0 if there is none.</summary>
+    public long HistoryMs { get; init; }
+
     /// <summary>The data snapshot taken before an update, or null.</summary>
     public PreUpdateSnapshot? PreUpdate { get; init; }
 }

@@ -28,6 +28,9 @@ public sealed record NotificationState(
     /// <summary>Prefix of the error while the receiver's setting cannot be read.</summary>
     private const string UnreadablePrefix = "its setting cannot be read: ";
 
+    /// <summary>Prefix of the error after a mail that reached only some of its recipients.</summary>
+    private const string RejectedPrefix = "not delivered to all addresses: ";
+
     public static NotificationState Initial(string receiver) =>
         new(receiver, "", 0, 0, ImmutableSortedDictionary.Create<string, OpenAlert>(StringComparer.Ordinal));
 
@@ -35,6 +38,10 @@ public sealed record NotificationState(
     public bool IsSettingUnreadable => Error.StartsWith(UnreadablePrefix, StringComparison.Ordinal);
 
     public static string UnreadableError(string reason) => UnreadablePrefix + reason;
+
+    public bool HasRejectedRecipients => Error.StartsWith(RejectedPrefix, StringComparison.Ordinal);
+
+    public static string RejectedError(string reason) => RejectedPrefix + reason;
 
     public bool HasSameContent(NotificationState other) =>
         (Error, SentMs, DelayMs) == (other.Error, other.SentMs, other.DelayMs) && Open.SequenceEqual(other.Open);

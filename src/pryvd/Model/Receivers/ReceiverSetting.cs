@@ -57,12 +57,12 @@ public sealed record ReceiverSetting
     /// <summary>Returns the variables of all receivers. Their values are encrypted.</summary>
     public static IEnumerable<ExtraVar> In(VarTable vars) => vars.InScope(VarScope.Cluster).Where(item => IsKey(item.Name.Key));
 
-    /// <summary>Returns true if the notice passes the receiver's filters and is not about the receiver itself.</summary>
+    /// <summary>Returns true if the notice passes the receiver's filters and is not about its own failure.</summary>
     public bool Matches(ClusterState state, Notice notice) =>
         (Kinds.Count == 0 || Kinds.Contains(notice.Kind.Word()))
         && (Components.Count == 0 || ComponentsOf(notice).Any(Components.Contains))
         && (Groups.Count == 0 || GroupsOf(state, notice).Any(Groups.Contains))
-        && notice.Subject != $"receiver/{Name}";
+        && (notice.Subject != $"receiver/{Name}" || notice.Code == AlertCode.RecipientRejected);
 
     private static IEnumerable<string> ComponentsOf(Notice notice) =>
         notice.Subject.Split('/') is ["instance" or "component" or "user", var component, ..]

@@ -14,6 +14,9 @@ internal sealed record DeliveryResult(bool IsDelivered, string Text)
     /// <summary>Shorter secrets are not masked, because they would match too much ordinary text.</summary>
     private const int MinSecretLength = 4;
 
+    /// <summary>True if the message was delivered, but not to all recipients.</summary>
+    public bool IsPartial { get; init; }
+
     /// <summary>
     /// Describes a failure to reach the receiver. DNS errors get their own text, because Linux reports an unresponsive name
     /// server as an unavailable resource.

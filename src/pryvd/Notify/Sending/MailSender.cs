@@ -58,7 +58,10 @@ internal static class MailSender
                 return new DeliveryResult(
                     true,
                     $"{server} rejected {string.Join("; ", client.Rejections)}. The other recipients got the mail"
-                );
+                )
+                {
+                    IsPartial = true,
+                };
             }
 
             return new DeliveryResult(true, $"{server} accepted the mail: {response}");

@@ -147,10 +147,14 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
     }
 
-    private Task RecordIncidentsAsync() =>
-        IncidentPlanner.Plan(session.Store.Read().State, _alerts, session.Time.NowMs) is { } incidents
+    private Task RecordIncidentsAsync()
+    {
+        var nowMs = session.Time.NowMs;
+        return
+            IncidentPlanner.Plan(session.Store.Read().State, _alerts, nowMs, session.Absence.FindOutage(nowMs)) is { } incidents
             ? ProposeAsync(envelope => envelope.RecordIncidents = incidents)
             : Task.CompletedTask;
+    }
 
     private async Task NotifyAsync(
         NotificationSender sender,
@@ -163,6 +167,14 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var receiver = await GetSessionAsync(state, item);
         if (receiver is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync() is not null)
         {
+            if (setting.Type is not (ReceiverType.Alive or ReceiverType.Alertmanager))
+            {
+                receiver.Scheduler.AddLeaderOutages(
+                    state.Incidents.Values.Where(incident => incident.EndedMs > item.TimeMs),
+                    notice => setting.Matches(state, notice)
+                );
+            }
+
             StartDelivery(
                 sender,
                 receiver,
@@ -242,6 +254,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         {
             host.Logger.LogInformation("Notified {Receiver}: {Title}", receiver.Name, notification.Title);
             receiver.Scheduler.OnSent(notification, session.Time.NowMs);
+            if (result.IsPartial)
+            {
+                receiver.Scheduler.OnRecipientsRejected(result.Text);
+            }
         }
     }
 

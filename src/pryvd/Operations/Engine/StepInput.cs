@@ -27,6 +27,9 @@ public sealed record StepInput
     /// <summary>Whether a node has reported recently and has caught up with the state.</summary>
     public Func<NodeId, bool> IsResponsive { get; init; } = _ => false;
 
+    /// <summary>For how long all leases of a silent node have certainly been expired; zero for any other node.</summary>
+    public Func<NodeId, TimeSpan> FencedFor { get; init; } = _ => TimeSpan.Zero;
+
     /// <summary>Whether the recorded status of an instance matches its node's latest report.</summary>
     public Func<Assignment, bool> HasReported { get; init; } = _ => false;
 

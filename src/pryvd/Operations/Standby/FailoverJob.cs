@@ -51,6 +51,9 @@ public static class FailoverJob
     /// </summary>
     private static readonly JobField<long?> ShutdownMs = JobField.OptionalInteger("shutdown_ms");
 
+    /// <summary>The time by which the instance had certainly stopped on its old node. Absent if that time is unknown.</summary>
+    private static readonly JobField<long?> FencedMs = JobField.OptionalInteger("fenced_ms");
+
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
     public static readonly JobKind Kind = new(
@@ -249,6 +252,7 @@ public static class FailoverJob
 
         var next = (job with { Work = null })
             .With(FailedOver, assignment.Instance)
+            .With(FencedMs, LeaseEndMs(input, assignment))
             .With(SnapshotMs, Number(snapshotTime))
             .With(AgeMs, Math.Max(0, input.NowMs - Number(snapshotTime)));
         return StepResult.Done($"starting {assignment.Instance} on {standbyNode.Name} {DescribeData(next)}") with
@@ -270,6 +274,13 @@ public static class FailoverJob
             ],
         };
     }
+
+    /// <summary>
+    /// Returns when the instance's lease had certainly expired. A silent node may only be cut off, so the instance may have
+    /// accepted writes until then. Returns null without a lease, because such an instance may still run.
+    /// </summary>
+    private static long? LeaseEndMs(StepInput input, Assignment assignment) =>
+        assignment.IsLeased ? input.NowMs - (long)input.FencedFor(assignment.Node).TotalMilliseconds : null;
 
     private static StepResult Start(Job job, StepInput input)
     {
@@ -335,8 +346,8 @@ public static class FailoverJob
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>
-    /// Describes the time range of lost writes. The range ends at the clean shutdown or, after a node failure, at the time of the
-    /// failover.
+    /// Describes the time range of lost writes. The range ends at the clean shutdown or, after a node failure, when the
+    /// instance's lease expired. Without a lease it ends at the failover.
     /// </summary>
     private static string LostWrites(Job job)
     {
@@ -346,7 +357,8 @@ public static class FailoverJob
             return "No write is lost";
         }
 
-        var toMs = shutdownMs > 0 ? shutdownMs : fromMs + job.Get(AgeMs);
+        var failoverMs = fromMs + job.Get(AgeMs);
+        var toMs = shutdownMs > 0 ? shutdownMs : Math.Max(fromMs, Math.Min(job.Get(FencedMs) ?? failoverMs, failoverMs));
         return $"Writes between {ClusterTimeText.Format(fromMs)} and {ClusterTimeText.Format(toMs)} are lost";
     }
 

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 
@@ -24,7 +26,7 @@ internal sealed class StandbyHistory(AgentContext context)
     private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
 
     /// <summary>
-    /// Takes the snapshot. A failure is logged and does not affect the standby. The caller holds the instance's lock.
+    /// Takes the snapshot. A failure raises an alert and does not affect the standby. The caller holds the instance's lock.
     /// </summary>
     /// <param name="hasChanged">False if the round only advanced the time of the standby.</param>
     public async Task RecordAsync(InstanceId instance, StandbyFolder standby, bool hasChanged, CancellationToken cancel)
@@ -42,6 +44,7 @@ internal sealed class StandbyHistory(AgentContext context)
             }
 
             _lastErrors.TryRemove(instance, out _);
+            context.Session.Problems.Set($"history {instance}", null);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or WorkException or DriverException)
         {
@@ -55,6 +58,30 @@ internal sealed class StandbyHistory(AgentContext context)
             }
 
             _lastErrors[instance] = failure.Message;
+            context.Session.Problems.Set(
+                $"history {instance}",
+                new NodeWarning(NodeWarningKind.HistoryFailed, $"{instance}") { Detail = failure.Message }
+            );
+        }
+    }
+
+    /// <summary>Returns the time of the oldest snapshot, or 0 if there is none or the folder cannot be read.</summary>
+    public long OldestMs(InstanceId instance)
+    {
+        var prefix = context.Self.Paths.Home(instance) + CopyPolicy.HistorySuffix;
+        try
+        {
+            return Directory
+                .EnumerateDirectories(Path.GetDirectoryName(prefix)!, $"{Path.GetFileName(prefix)}*")
+                .Select(folder => folder[(folder.LastIndexOf('-') + 1)..])
+                .Select(time => long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var ms) ? ms : 0)
+                .Where(ms => Directory.Exists(context.Self.Paths.History(instance, ms)))
+                .DefaultIfEmpty()
+                .Min();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return 0;
         }
     }
 

@@ -239,6 +239,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             {
                 Lineage = complete?.Lineage ?? 0,
                 Term = complete?.Term ?? 0,
+                HistoryMs = _history.OldestMs(instance),
                 PreUpdate = preUpdate is { } preUpdateCopy
                     ? new PreUpdateSnapshot(preUpdateCopy.Version, preUpdateCopy.MomentMs)
                     : null,

@@ -62,6 +62,14 @@ internal sealed class RemovedUserCleanup(AgentContext context)
             }
 
             _lastErrors[assignment.Instance] = error ?? "";
+            if (error is not null)
+            {
+                var warning = new NodeWarning(NodeWarningKind.UserTaskFailed, $"{assignment.Instance}")
+                {
+                    Detail = "delete the data of removed users",
+                };
+                context.Session.Problems.Set($"removed users {assignment.Instance}", error.Length > 0 ? warning : null);
+            }
         }
 
         return isDone;

@@ -40,10 +40,14 @@ internal sealed class UserRegistrar(AgentContext context)
 
     private async Task RunOnceAsync(CancellationToken cancel)
     {
-        foreach (
-            var assignment in InstancesToList()
-                .Where(assignment => _due.GetValueOrDefault(assignment.Instance) <= Stopwatch.GetTimestamp())
-        )
+        var listed = InstancesToList();
+        foreach (var gone in _lastErrors.Keys.Except(listed.Select(assignment => assignment.Instance)).ToList())
+        {
+            _lastErrors.Remove(gone);
+            Report(gone, hasFailed: false);
+        }
+
+        foreach (var assignment in listed.Where(item => _due.GetValueOrDefault(item.Instance) <= Stopwatch.GetTimestamp()))
         {
             await TryAsync(assignment, cancel);
         }
@@ -90,7 +94,14 @@ internal sealed class UserRegistrar(AgentContext context)
         }
 
         _lastErrors[assignment.Instance] = error ?? "";
+        Report(assignment.Instance, hasFailed: error is not null);
     }
+
+    private void Report(InstanceId instance, bool hasFailed) =>
+        context.Session.Problems.Set(
+            $"new users {instance}",
+            hasFailed ? new NodeWarning(NodeWarningKind.UserTaskFailed, $"{instance}") { Detail = "list its users" } : null
+        );
 
     private async Task<string?> ReadAllAsync(Assignment assignment, CancellationToken cancel)
     {

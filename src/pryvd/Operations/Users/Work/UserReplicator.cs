@@ -175,6 +175,9 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             );
         }
 
+        var serving = State.Running.Assignments.ServingOf(replica.Instance)?.Instance ?? replica.Instance;
+        var warning = new NodeWarning(NodeWarningKind.UserTaskFailed, $"{serving}") { Detail = "update a user's read replica" };
+        context.Session.Problems.Set($"user replica {replica.Id}", error.Length > 0 ? warning : null);
         if (error.Length > 0)
         {
             _lastErrors[replica.Id] = error;

@@ -1,0 +1,50 @@
+using Pryvd.Model;
+using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Commands;
+
+/// <summary>
+/// Records that a follower replaced a primary whose node or data was lost. The cluster cannot know whether the follower had
+/// received all acknowledged writes, so the incident stays until an operator acknowledges it.
+/// </summary>
+internal static class ReplicaLosses
+{
+    /// <summary>Call this before the primary loses its role and its status.</summary>
+    public static void Record(StateTransaction transaction, Assignment follower)
+    {
+        var state = transaction.State;
+        if (
+            state.Cluster is { ClusterVersion: >= CommandVersions.Fifth }
+            && state.Incidents.Count < Incident.MaxCount
+            && Find(state, follower, transaction.TimeMs) is { } incident
+        )
+        {
+            transaction.Put(Tables.Incidents, incident);
+        }
+    }
+
+    /// <summary>Returns null if the primary was stopped first, as in a switchover or a shutdown.</summary>
+    public static Incident? Find(ClusterState state, Assignment follower, long timeMs)
+    {
+        if (state.Running.Assignments.PrimaryOf(follower.Instance) is not { } primary)
+        {
+            return null;
+        }
+
+        var from = state.Nodes.Find(primary.Node);
+        var isNodeLost = from is null or { IsRemoved: true } or { State: NodeState.Dead };
+        var isDataLost = state.Running.StatusOf(primary) is { State: InstanceState.DataLost };
+        if (!(isNodeLost || isDataLost) || CleanShutdown.StoppedAtMs(state, primary) is not null)
+        {
+            return null;
+        }
+
+        var text =
+            $"{primary.Instance.First} failed over from {from?.Name ?? primary.Node.Value} to its replica on "
+            + $"{state.Nodes.Find(follower.Node)?.Name}. Writes that had not reached this replica are lost.";
+        var notice = new Notice(AlertCode.ReplicaPromoted, $"instance/{primary.Instance.First}", text) { SinceMs = timeMs };
+        return Incident.From(notice, timeMs);
+    }
+}

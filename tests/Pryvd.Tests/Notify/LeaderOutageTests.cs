@@ -1,0 +1,96 @@
+using Pryvd.Model.Alerts;
+using Pryvd.Sessions;
+using Pryvd.Tests.Api;
+
+namespace Pryvd.Tests.Notify;
+
+/// <summary>A period without a leader is reported by the next leader.</summary>
+public sealed class LeaderOutageTests
+{
+    private const long NowMs = 1_000_000_000;
+
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    private readonly ShiftedClock _clock = new();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_that_lived_through_the_outage_measures_it_when_it_is_elected(bool ledBefore)
+    {
+        var member = new LeaderAbsence(_clock);
+        member.OnRoleChanged(ledBefore);
+        _clock.Passed += 60 * Minute;
+        if (!ledBefore)
+        {
+            member.OnLeaderHeard();
+        }
+
+        member.OnRoleChanged(leads: false);
+        _clock.Passed += 5 * Minute;
+        member.OnRoleChanged(leads: true);
+
+        Assert.Equal(5, MinutesOfOutage(member));
+    }
+
+    [Fact]
+    public void A_leader_that_has_just_started_learns_of_the_outage_from_a_survivor()
+    {
+        var survivor = new LeaderAbsence(_clock);
+        survivor.OnLeaderHeard();
+        _clock.Passed += 5 * Minute;
+        var leader = new LeaderAbsence(_clock);
+        leader.OnRoleChanged(leads: true);
+        survivor.OnLeaderHeard();
+        leader.OnReported(survivor.ToReport);
+        _clock.Passed += Minute;
+
+        Assert.Equal(5, MinutesOfOutage(leader));
+        Assert.Equal(TimeSpan.Zero, survivor.ToReport);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_that_was_only_cut_off_causes_no_report(bool returnsDuringElection)
+    {
+        var leader = new LeaderAbsence(_clock);
+        if (returnsDuringElection)
+        {
+            leader.OnLeaderHeard();
+        }
+
+        leader.OnRoleChanged(leads: true);
+        _clock.Passed += returnsDuringElection ? TimeSpan.Zero : Minute;
+        leader.OnReported(60 * Minute);
+        _clock.Passed += Minute;
+
+        Assert.Null(leader.FindOutage(NowMs));
+    }
+
+    [Fact]
+    public void Each_outage_is_recorded_and_sent_once_although_the_leader_changes()
+    {
+        var rig = new AlertRig(AlertSituations.StateOf(null));
+        for (var count = 1; count <= 2; count++)
+        {
+            rig.SkipWithoutLeader(5 * Minute);
+            rig.Run(Minute / 2);
+            rig.ChangeLeader();
+            rig.Run(5 * Minute);
+            rig.ChangeLeader();
+            rig.Run(5 * Minute);
+
+            Assert.Equal((count, count, count), (rig.Sent.Count, rig.Unseen.Count(), (int)rig.Writes));
+            Assert.Equal(AlertSeverity.Critical, rig.Sent[^1].Severity);
+            Assert.Contains("Resolved: The cluster had no leader from ", rig.Sent[^1].Title, StringComparison.Ordinal);
+            Assert.Contains("after 5 min", rig.Sent[^1].Text, StringComparison.Ordinal);
+        }
+
+        Assert.Empty(rig.Active);
+        Assert.Equal(2, rig.Acknowledge("no_leader"));
+    }
+
+    private static long? MinutesOfOutage(LeaderAbsence leader) =>
+        leader.FindOutage(NowMs) is { } outage ? (outage.EndedMs - outage.SinceMs) / 60_000 : null;
+}
