@@ -3,6 +3,7 @@ using System.Globalization;
 using Benchmarks.Components;
 using Benchmarks.Load;
 using Benchmarks.Networking;
+using Benchmarks.Snapshots;
 using Benchmarks.Storing;
 
 namespace Benchmarks;
@@ -138,8 +139,23 @@ internal static class BenchCommand
                 (_, output, stop) => NetworkBench.RunAsync(output, stop)
             )
         );
+        root.Add(Standby());
         root.Add(Builds());
         return root;
+    }
+
+    /// <summary>The script parses its own options.</summary>
+    private static Command Standby()
+    {
+        var command = new Command(
+            "standby",
+            "Standby rounds of a large PostgreSQL and of 300,000 files on Btrfs, XFS and ext4. DESIGN.md lists the options."
+        )
+        {
+            TreatUnmatchedTokensAsErrors = false,
+        };
+        command.SetAction((parsed, stop) => StandbyBench.RunAsync(parsed.UnmatchedTokens, stop));
+        return command;
     }
 
     private static Command Builds()
