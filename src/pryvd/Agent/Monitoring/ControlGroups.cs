@@ -10,7 +10,9 @@ internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgrou
 
     /// <summary>Reads the usage of a process's cgroup.</summary>
     /// <param name="pid">The main process of the container or unit.</param>
-    /// <returns>Null if the process has no cgroup of its own, or the machine uses cgroup v1.</returns>
+    /// <returns>
+    /// Null if the process has no cgroup of its own, the machine uses cgroup v1, or the memory controller is not enabled.
+    /// </returns>
     public Usage? Read(int pid)
     {
         if (
@@ -22,11 +24,15 @@ internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgrou
             return null;
         }
 
+        var current = files.Read($"{root}{path}/memory.current");
+        if (current.Length == 0)
+        {
+            return null;
+        }
+
         // Inactive page cache is not counted, because the kernel can reclaim it.
+        var memory = ProcFile.Number(current, 0);
         var reclaimable = ProcFile.After(files.Read($"{root}{path}/memory.stat"), "inactive_file"u8);
-        var memory = files.Read($"{root}{path}/memory.current") is { Length: > 0 } current
-            ? ProcFile.Number(current, 0)
-            : double.NaN;
         return new Usage(cpu / Micro, memory - reclaimable, Transferred(files.Read($"{root}{path}/io.stat")));
     }
 

@@ -57,9 +57,13 @@ public sealed class MeterTests
         Write("17/cgroup", "1:name=systemd:/other\n0::/machine.slice/a.scope\n");
         Write("18/cgroup", "0::/\n");
         Write("machine.slice/a.scope/cpu.stat", "usage_usec 2500000\nuser_usec 1\n");
+        var groups = new ControlGroups(new ProcFile(), folder.In("."), folder.In("."));
+
+        // Without the memory controller, the caller must measure the processes instead.
+        Assert.Null(groups.Read(17));
+
         Write("machine.slice/a.scope/memory.current", "5000\n");
         Write("machine.slice/a.scope/memory.stat", "anon 1\ninactive_file 1000\n");
-        var groups = new ControlGroups(new ProcFile(), folder.In("."), folder.In("."));
         Assert.Equal(new Usage(2.5, 4_000, double.NaN), groups.Read(17));
         Write(
             "machine.slice/a.scope/io.stat",
