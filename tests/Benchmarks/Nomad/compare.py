@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the same work on three nodes of pryvd and of Nomad, in turns, and prints medians and ratios. Requires root.
 
-The side 'nomad' has Nomad's default timers, and the side 'tuned' has those of pryvd. tests/Benchmarks/DESIGN.md has the method."""
+The side 'nomad' has Nomad's default timers, and the side 'tuned' has those of pryvd. See tests/Benchmarks/DESIGN.md."""
 
 import argparse
 import collections

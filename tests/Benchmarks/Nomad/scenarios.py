@@ -1,4 +1,4 @@
-"""The scenarios. Each takes a formed cluster and the options, and returns its figures by name. Lower is better for all of them."""
+"""The scenarios. Each takes a formed cluster and the options, and returns its figures by name. Lower is always better."""
 
 import dataclasses
 import itertools
