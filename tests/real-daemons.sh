@@ -7,7 +7,7 @@
 set -uo pipefail
 failed=0
 if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null || ! unshare --net true; then
-  run EndToEnd EndToEnd "FullyQualifiedName!~StoryTests"
+  run EndToEnd EndToEnd "FullyQualifiedName!~EndToEnd.StoryTests"
   exit
 fi
 

@@ -28,7 +28,7 @@ if [ "$part" = quick ]; then
   for project in Pryv.Consensus.Tests Pryvd.Tests Simulation; do
     run $project $project "Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers" || failed=1
   done
-  run EndToEnd Story "FullyQualifiedName~StoryTests" || failed=1
+  run EndToEnd Story "FullyQualifiedName~EndToEnd.StoryTests" || failed=1
 else
   # Every test of the container driver starts a container.
   if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] && { [ "$(id -u)" != 0 ] || ! command -v podman >/dev/null || ! command -v runc >/dev/null; }; then

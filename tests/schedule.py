@@ -25,7 +25,7 @@ DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
 
 # These tests need 4 GB of memory, systemd as process 1 or an archive of Pryv.io, or 'make test' runs them.
-ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Pryv&FullyQualifiedName!~StoryTests"
+ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Pryv&FullyQualifiedName!~EndToEnd.StoryTests"
 
 
 @dataclass(frozen=True)
