@@ -2,6 +2,7 @@ namespace Pryvd.Hosting;
 
 /// <summary>
 /// A background task that repeats. The interval is the delay between the end of one execution and the start of the next.
+/// <see cref="AlignedDelay"/> may shorten a delay of up to two seconds.
 /// </summary>
 /// <param name="Name">The task's name as used within a sentence in logs and alerts, such as "certificate renewal".</param>
 public sealed record PeriodicTask(string Name, TimeSpan Interval, Func<CancellationToken, Task> Run)
@@ -30,7 +31,7 @@ public sealed record PeriodicTask(string Name, TimeSpan Interval, Func<Cancellat
         while (!ended.IsCompleted && !stop.IsCancellationRequested)
         {
             await Run(stop);
-            await Task.WhenAny(ended, Task.Delay(Interval, clock, stop));
+            await Task.WhenAny(ended, AlignedDelay.WaitAsync(Interval, clock, stop));
         }
     }
 }

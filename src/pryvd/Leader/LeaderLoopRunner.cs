@@ -6,6 +6,7 @@ using Pryv.Consensus;
 using Pryv.Consensus.Replication;
 using Pryv.Internal.V1;
 using Pryvd.Commands;
+using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Planning;
 using Pryvd.Rpc;
@@ -108,7 +109,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             var clock = Stopwatch.GetTimestamp();
             var moved = session.LeaderMoved;
             await _inbox.Writer.WriteAsync(new LeaderEvent.Tick());
-            await Task.WhenAny(ended, session.IsElected ? Task.Delay(TickInterval) : moved);
+            await Task.WhenAny(ended, session.IsElected ? AlignedDelay.WaitAsync(TickInterval, TimeProvider.System) : moved);
 
             // Delay the next tick in proportion to the duration of the last one, so that a leader that takes long to plan runs
             // the planner less often.

@@ -49,7 +49,7 @@ internal sealed class RemovalDetector
     {
         while (!Confirmed.IsCompleted)
         {
-            await Task.Delay(Interval, stop);
+            await AlignedDelay.WaitAsync(Interval, TimeProvider.System, stop);
             if (_session.Notices.Denial is { } denial && !HasLeaderContact && await FindAsync(stop) is { } epoch)
             {
                 DurableFile.Write(

@@ -91,7 +91,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
 
         )
         {
-            await Task.Delay(isBusy ? BusyPollInterval : PollInterval, cancel);
+            await AlignedDelay.WaitAsync(isBusy ? BusyPollInterval : PollInterval, TimeProvider.System, cancel);
         }
     }
 
