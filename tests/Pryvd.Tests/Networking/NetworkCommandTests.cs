@@ -1,3 +1,4 @@
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Rows;
@@ -78,6 +79,22 @@ public sealed class NetworkCommandTests
         world.Ok(NetworkWorld.Set(enabled: false));
         Assert.Equal(outside, Target().Address);
         Assert.Empty(world.Records.Rows[Tables.Addresses]);
+    }
+
+    [Fact]
+    public void A_proxy_uses_the_private_address_of_its_own_node_only_when_that_address_exists()
+    {
+        var world = new NetworkWorld(isOn: false, hasKeys: false);
+        world.Run(Web, "n2");
+        RouteTarget TargetFor(string proxy) => RouteTable.Build(world.State, new NodeId(proxy)).Single().Targets.Single();
+        var outside = TargetFor("id2").Address;
+
+        world.Ok(NetworkWorld.Set());
+        var inside = $"{world.AddressOfNode("id2")}";
+        Assert.Equal((outside, inside), (TargetFor("id2").Address, TargetFor("id1").Address));
+
+        world.Ok(NetworkWorld.Key("id2", 2));
+        Assert.Equal(inside, TargetFor("id2").Address);
     }
 
     [Fact]

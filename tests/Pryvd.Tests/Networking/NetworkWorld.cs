@@ -10,9 +10,9 @@ namespace Pryvd.Tests.Networking;
 /// <summary>A cluster of three nodes with keys, changed through real commands.</summary>
 internal sealed class NetworkWorld
 {
-    public NetworkWorld(bool isOn = true)
+    public NetworkWorld(bool isOn = true, bool hasKeys = true)
     {
-        for (byte number = 1; number <= 3; number++)
+        for (byte number = 1; hasKeys && number <= 3; number++)
         {
             Ok(Key($"id{number}", number));
         }

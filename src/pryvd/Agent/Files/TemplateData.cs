@@ -73,7 +73,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     /// <summary>The routing table, which maps host names to healthy instances.</summary>
     public TemplateList<Route> Routes =>
         _routes ??= _cache.Routes = TemplateList<Route>.CreateOrReuse(
-            [.. RouteTable.Build(state)],
+            [.. RouteTable.Build(state, self.Node)],
             _cache.Routes,
             TemplateValues.From
         );

@@ -12,7 +12,8 @@ public static class RouteTable
     /// Returns the routes of all components sorted by host, including hosts without a healthy instance. Targets are sorted by
     /// instance.
     /// </summary>
-    public static IReadOnlyList<Route> Build(ClusterState state)
+    /// <param name="proxyNode">The node whose proxy uses the table, if any.</param>
+    public static IReadOnlyList<Route> Build(ClusterState state, NodeId? proxyNode = null)
     {
         var hosts = new SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>>(StringComparer.Ordinal);
         foreach (var component in state.Running.Components.Values.Where(item => !item.Deleting))
@@ -25,7 +26,7 @@ public static class RouteTable
 
         foreach (var assignment in state.Running.Assignments.All)
         {
-            Add(hosts, state, assignment);
+            Add(hosts, state, assignment, proxyNode);
         }
 
         return
@@ -48,13 +49,18 @@ public static class RouteTable
     private static void Add(
         SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts,
         ClusterState state,
-        Assignment assignment
+        Assignment assignment,
+        NodeId? proxyNode
     )
     {
         if (assignment.Spec.Routes.Count == 0 || state.Nodes.Find(assignment.Node) is not { } node || !MayServe(node))
         {
             return;
         }
+
+        // A node reports its key when its private address exists. Until then, the node's own proxy keeps the usual address, so
+        // that no request fails while the network is turned on.
+        var address = node.Id == proxyNode && node.NetworkKey.Length == 0 ? node.Host : state.InstanceHostOf(node);
 
         // Use the routes of the instance's assigned spec, which may be older than the component's current spec.
         var isFollower = assignment.Role == InstanceRole.Follower;
@@ -73,7 +79,7 @@ public static class RouteTable
                     new RouteTarget(
                         assignment.Instance,
                         node.Name,
-                        hasAddress ? node.Host : state.InstanceHostOf(node),
+                        hasAddress ? node.Host : address,
                         number,
                         assignment.Generation
                     )
