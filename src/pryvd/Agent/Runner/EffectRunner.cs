@@ -404,19 +404,7 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task ThawAsync(AgentEffect.Thaw thaw)
     {
-        string? error = null;
-        if (NeedsThaw(thaw.Assignment))
-        {
-            var result = await _context.Hooks.RunAsync(
-                thaw.Assignment,
-                HookNames.Thaw,
-                HookRunner.NoVariables,
-                readsOutput: false,
-                _stop
-            );
-            error = result.Error;
-        }
-
+        var error = NeedsThaw(thaw.Assignment) ? await _context.Hooks.ThawPendingAsync(thaw.Assignment, _stop) : null;
         if (error is null)
         {
             new PendingThaws(_context.Self.Paths).Delete(thaw.Assignment.Instance.Parent);

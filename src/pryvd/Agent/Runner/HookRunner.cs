@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
@@ -30,6 +31,31 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
 
     /// <summary>Number of trailing characters of a failed hook's output that are included in the error.</summary>
     private const int MaxErrorLength = 200;
+
+    private readonly UserLocks _thawLocks = new();
+
+    /// <summary>
+    /// Runs the 'thaw' hook if the instance's data is recorded as frozen, and removes that record. The start of an instance and
+    /// the periodic search for frozen instances can ask at the same time, and the hook then runs only once.
+    /// </summary>
+    /// <returns>The error message, or null on success.</returns>
+    public async Task<string?> ThawPendingAsync(Assignment assignment, CancellationToken cancel)
+    {
+        var (pending, instance) = (new PendingThaws(self().Paths), assignment.Instance.Parent);
+        using var held = await _thawLocks.EnterAsync(instance, user: "", cancel);
+        if (!pending.Has(instance))
+        {
+            return null;
+        }
+
+        var error = (await RunAsync(assignment, HookNames.Thaw, NoVariables, readsOutput: false, cancel)).Error;
+        if (error is null)
+        {
+            pending.Delete(instance);
+        }
+
+        return error;
+    }
 
     /// <summary>Runs a hook of an instance.</summary>
     /// <param name="hook">The name of a hook that the component defines.</param>

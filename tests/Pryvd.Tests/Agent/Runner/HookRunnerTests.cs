@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
@@ -11,6 +12,8 @@ namespace Pryvd.Tests.Agent.Runner;
 /// <summary>Runs hooks as real commands, with the environment of their instance.</summary>
 public sealed class HookRunnerTests : IDisposable
 {
+    private const int TimeoutMs = 30_000;
+
     private readonly TemporaryFolder _folder = new();
     private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
 
@@ -31,9 +34,34 @@ public sealed class HookRunnerTests : IDisposable
     [InlineData("echo the disk; echo is full; exit 3", "hook export exited with code 3: the disk is full")]
     [InlineData("exit 1", "hook export exited with code 1")]
     [InlineData("echo ${var.unset}", "hook export could not be run: variable unset is not set for a on node n1")]
-    [InlineData("exec sleep 60", "hook export did not finish within 1 s and was killed")]
     public async Task A_hook_that_fails_says_why(string line, string error) =>
         Assert.StartsWith(error, (await Run(line, readsOutput: false)).Error, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_hook_that_hangs_is_killed() =>
+        Assert.StartsWith(
+            "hook export did not finish within 1 s and was killed",
+            (await Run(new HookSpec(["/bin/sleep", "60"], 1_000), readsOutput: false)).Error,
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public async Task Frozen_data_is_thawed_once_although_two_callers_ask_at_the_same_time()
+    {
+        var thaws = _folder.In("thaws");
+        var (runner, assignment) = Place(HookNames.Thaw, new HookSpec(["/bin/sh", "-c", $"echo >> {thaws}"], TimeoutMs));
+        var pending = new PendingThaws(new AgentPaths(_folder.Path));
+        pending.Write(assignment.Instance);
+
+        var errors = await Task.WhenAll(
+            runner.ThawPendingAsync(assignment, CancellationToken.None),
+            runner.ThawPendingAsync(assignment, CancellationToken.None)
+        );
+
+        Assert.All(errors, Assert.Null);
+        Assert.Single(await File.ReadAllLinesAsync(thaws));
+        Assert.False(pending.Has(assignment.Instance));
+    }
 
     [Fact]
     public async Task A_missing_program_is_named() =>
@@ -77,14 +105,23 @@ public sealed class HookRunnerTests : IDisposable
     }
 
     private Task<HookOutcome> Run(string line, bool readsOutput) =>
-        Run(new HookSpec(["/bin/sh", "-c", line], 1_000), readsOutput);
+        Run(new HookSpec(["/bin/sh", "-c", line], TimeoutMs), readsOutput);
 
     private Task<HookOutcome> Run(HookSpec hook, bool readsOutput)
     {
-        var spec = ComponentCommandBuilder.Spec("a") with
-        {
-            Hooks = new Dictionary<string, HookSpec> { [HookNames.Export] = hook },
-        };
+        var (runner, assignment) = Place(HookNames.Export, hook);
+        return runner.RunAsync(
+            assignment,
+            HookNames.Export,
+            new Dictionary<string, string> { [InstanceVariables.User] = "ana" },
+            readsOutput,
+            CancellationToken.None
+        );
+    }
+
+    private (HookRunner Runner, Assignment Assignment) Place(string name, HookSpec hook)
+    {
+        var spec = ComponentCommandBuilder.Spec("a") with { Hooks = new Dictionary<string, HookSpec> { [name] = hook } };
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec)).Code);
         Assert.Empty(
             _records
@@ -100,12 +137,6 @@ public sealed class HookRunnerTests : IDisposable
             new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>(["\"hush-hush\""])),
             driver: null
         );
-        return runner.RunAsync(
-            assignment,
-            HookNames.Export,
-            new Dictionary<string, string> { [InstanceVariables.User] = "ana" },
-            readsOutput,
-            CancellationToken.None
-        );
+        return (runner, assignment);
     }
 }

@@ -127,9 +127,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     {
         for (var attempt = 1; ; attempt++)
         {
-            var error = (
-                await hooks.RunAsync(assignment, HookNames.Thaw, HookRunner.NoVariables, readsOutput: false, cancel)
-            ).Error;
+            var error = await hooks.ThawPendingAsync(assignment, cancel);
             if (error is null || attempt == MaxAttempts)
             {
                 return error;
