@@ -257,6 +257,20 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
             before = _chunkCount;
             await Task.WhenAny(outputPump, Task.Delay(DrainIdleTimeout));
         }
+
+        // The time limits exist only for leftover processes. Without any, the output is finite, and a busy daemon must not cut it
+        // short.
+        if (_terminal is null && !HasWriter(_output) && !HasWriter(_errors))
+        {
+            await outputPump.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static bool HasWriter(AnonymousPipeServerStream pipe)
+    {
+        Sys.PollItem[] items = [new() { Descriptor = (int)pipe.SafePipeHandle.DangerousGetHandle(), Events = Sys.Readable }];
+        _ = Sys.PollUninterrupted(items, 0);
+        return (items[0].ReturnedEvents & Sys.Closed) == 0;
     }
 
     private async Task EndAsync(int exitCode)
