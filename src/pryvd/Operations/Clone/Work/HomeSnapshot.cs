@@ -41,9 +41,16 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             CopyWhileRunning(tree, cancel);
-            if (await TryCopyWhilePausedAsync(driver, tree, cancel))
+            try
             {
-                return;
+                if (await TryCopyWhilePausedAsync(driver, tree, cancel))
+                {
+                    return;
+                }
+            }
+            catch (DriverException) when (attempt < MaxAttempts)
+            {
+                // The pause limit can also pass before all processes have stopped, for example while one waits for the disk.
             }
         }
 
