@@ -12,7 +12,10 @@ namespace Pryvd.Api;
 /// <summary>Lets operators inspect and manage the Raft group.</summary>
 internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.Raft.RaftBase
 {
-    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>How long writes continue between two attempts to transfer leadership.</summary>
+    private static readonly TimeSpan TransferPause = TimeSpan.FromSeconds(1);
 
     public void Register(LeaderCalls calls) =>
         calls.Register<TransferRequest, TransferReply>("/pryv.v1.Raft/Transfer", (request, _, cancel) =>
@@ -76,10 +79,43 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             return plan;
         });
 
+    /// <summary>
+    /// Raft abandons a transfer after one election timeout, because writes wait meanwhile. That is too short for a voter with a
+    /// briefly stalled disk, so leadership is offered again, unless the node is known to be unresponsive.
+    /// </summary>
     private async Task<TransferReply> TransferAsync(TransferRequest request, CancellationToken cancel)
     {
         var session = host.RequireMember();
-        var target = Target(session, request.Node);
+        var (self, target) = (session.LogIdentity.Member, Target(session, request.Node));
+        var isUnresponsive = session.Store.Read().State.Nodes.Find(request.Node) is { IsUnresponsive: true };
+        var deadline = Deadline.In(TransferTimeout);
+        do
+        {
+            await OfferLeadershipAsync(session, target);
+            await WaitWhileAsync(() => session.Runner.Status.IsTransferring);
+
+            // The voter may still act on the abandoned offer.
+            var pause = Deadline.In(TransferPause);
+            await WaitWhileAsync(() => session.Runner.Status.Leader == self && !pause.IsExpired);
+            await WaitWhileAsync(() => session.Runner.Status.Leader.IsNone);
+        } while (session.Runner.Status.Leader == self && !isUnresponsive && !deadline.IsExpired);
+
+        var now = session.Runner.Status.Leader;
+        return now == self
+            ? throw Errors.Conflict("The other voter did not take over leadership in time; this node remains the leader.")
+            : new TransferReply { Leader = session.NameOf(now) };
+
+        async Task WaitWhileAsync(Func<bool> condition)
+        {
+            while (condition() && !deadline.IsExpired)
+            {
+                await Task.Delay(5, cancel);
+            }
+        }
+    }
+
+    private static async Task OfferLeadershipAsync(MemberSession session, MemberId target)
+    {
         var result = await session.Runner.TransferAsync(target);
         switch (result.Status)
         {
@@ -90,17 +126,6 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             default:
                 break;
         }
-
-        var deadline = Deadline.In(TransferTimeout);
-        while ((session.Runner.Status.IsTransferring || session.Runner.Status.Leader.IsNone) && !deadline.IsExpired)
-        {
-            await Task.Delay(5, cancel);
-        }
-
-        var now = session.Runner.Status.Leader;
-        return now == session.LogIdentity.Member
-            ? throw Errors.Conflict("The other voter did not take over leadership in time; this node remains the leader.")
-            : new TransferReply { Leader = session.NameOf(now) };
     }
 
     private static MemberId Target(MemberSession session, string name)
