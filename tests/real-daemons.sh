@@ -32,6 +32,9 @@ esac
 
 if grep -qE '(Https|BehindTheDoor)Tests-Long ' <<<"$groups"; then sh tests/install-https.sh || failed=1; fi
 
+# Write the packages and machine trees to disk now. Otherwise the first snapshots and log flushes of the tests would wait for them.
+sync
+
 echo "Tests with real daemons: $(cut -d' ' -f1 <<<"$groups" | xargs)"
 run_isolated() {
   unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2"

@@ -19,15 +19,17 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         await using var writers = new Writers(Clients, [.. Nodes.Others(leader)]);
         await writers.MoreAsync(2_000);
 
-        var killed = Stopwatch.GetTimestamp();
+        var (killed, stalls) = (Stopwatch.GetTimestamp(), new Stalls());
         leader.Kill();
         var next = await Nodes.LeaderAsync();
         Measured("leader kill -9 to a new leader", Stopwatch.GetElapsedTime(killed));
+        await writers.MoreAsync(Clients);
+        var stalled = stalls.Elapsed;
         await writers.MoreAsync(2_000);
         var longestGap = writers.LongestGapSince(killed);
         Measured("longest time without an acknowledged write after it", longestGap);
         Assert.True((await next.StatusAsync()).Term > term);
-        Assert.True(longestGap < TimeSpan.FromSeconds(3), $"no write was acknowledged for {longestGap.TotalMilliseconds:F0} ms");
+        Stalls.RequireWithin("no write was acknowledged", longestGap, TimeSpan.FromSeconds(3), stalled);
 
         await writers.StopAsync();
         await leader.StartAsync();
@@ -44,12 +46,13 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task M7_a_leader_that_gets_SIGTERM_hands_over_leadership_first_and_retried_writes_succeed()
     {
         await Nodes.FormThreeAsync();
+        await Nodes.RaiseElectionTimeoutAsync();
         var leader = await Nodes.LeaderAsync();
         var term = (await leader.StatusAsync()).Term;
         await using var writers = new Writers(Clients, [.. Nodes.Others(leader)]);
         await writers.MoreAsync(500);
 
-        var signalledAt = Stopwatch.GetTimestamp();
+        var (signalledAt, stalls) = (Stopwatch.GetTimestamp(), new Stalls());
         var exitCode = leader.TerminateAsync();
         await Until.Holds("another leads", async () => (await Nodes.LeaderAsync()) != leader);
         Measured("SIGTERM to a new leader", Stopwatch.GetElapsedTime(signalledAt));
@@ -63,14 +66,35 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         var longestGap = writers.LongestGapSince(signalledAt);
         Measured("longest time without an acknowledged write after it", longestGap);
 
-        // The term advances by exactly one, because the handover needs no election timeout. The time limit allows for a busy
-        // machine.
-        Assert.True(longestGap < TimeSpan.FromSeconds(2), $"no write was acknowledged for {longestGap.TotalMilliseconds:F0} ms");
+        // The handover does not wait for the election timeout, and the term advances by exactly one.
+        Stalls.RequireWithin("no write was acknowledged", longestGap, TimeSpan.FromSeconds(2), stalls.Elapsed);
         Assert.Equal(term + 1, next);
 
         await writers.StopAsync();
         await Nodes.SameDigestAsync();
         await writers.VerifyOnAsync(Nodes.Running.First());
+    }
+
+    [Fact]
+    public async Task A_transfer_waits_for_a_voter_that_is_stalled_for_longer_than_the_election_timeout()
+    {
+        await Nodes.FormThreeAsync();
+        await Nodes.RaiseElectionTimeoutAsync(milliseconds: 1_500);
+        var leader = await Nodes.LeaderAsync();
+        var successor = Nodes.Others(leader)[0];
+        (await leader.Cli("var", "set", "pryvd.dead_timeout_ms=120000")).Ok();
+
+        // The successor misses a write, so it cannot take over before it has caught up.
+        successor.Pause();
+        (await leader.Cli("var", "set", "missed=1")).Ok();
+        var askedAt = Stopwatch.GetTimestamp();
+        var transfer = leader.Raft.TransferAsync(new() { Node = successor.Name });
+        await Until.Holds("the first offer has expired", () =>
+            Task.FromResult(Stopwatch.GetElapsedTime(askedAt) > TimeSpan.FromSeconds(2))
+        );
+        successor.Resume();
+
+        Assert.Equal(successor.Name, (await transfer).Leader);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
+using EndToEnd.Harness;
 
 namespace EndToEnd.Components;
 
@@ -10,11 +11,6 @@ namespace EndToEnd.Components;
 /// <param name="path">The heartbeat file.</param>
 internal sealed class Beats(string path)
 {
-    /// <summary>
-    /// A process counts as exited if its last heartbeat is older than this. Heartbeats are 20 ms apart on an idle machine.
-    /// </summary>
-    private static readonly TimeSpan MaxSilence = TimeSpan.FromMilliseconds(300);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Instance, int Pid), Life> _lives = [];
     private long _read;
@@ -37,8 +33,11 @@ internal sealed class Beats(string path)
         }
     }
 
-    public IReadOnlyList<Life> Alive(string name) =>
-        [.. Lives(name).Where(life => Now - life.Last < MaxSilence.TotalNanoseconds)];
+    /// <summary>
+    /// Returns the processes that have neither exited nor been suspended. The age of the last heartbeat would not tell, because a
+    /// busy machine delays heartbeats.
+    /// </summary>
+    public IReadOnlyList<Life> Alive(string name) => [.. Lives(name).Where(life => IsRunning(life.Pid))];
 
     /// <summary>H4: asserts that no two processes of an instance were ever alive at the same time.</summary>
     public void RequireNeverTwo(string component)
@@ -53,6 +52,10 @@ internal sealed class Beats(string path)
             Assert.True(twice.Count == 0, $"two at once:\n{string.Join('\n', twice)}");
         }
     }
+
+    private bool IsRunning(int pid) =>
+        ProcFiles.Read(pid, "cmdline").Contains(path, StringComparison.Ordinal)
+        && !ProcFiles.Read(pid, "stat").Contains(") T ", StringComparison.Ordinal);
 
     private void Read()
     {

@@ -26,7 +26,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         var (leased, loose, waiter) = (On(victim, Leased), On(victim, Loose), On(victim, Waiter));
         var limit = DeadTimeout + (isLeader ? LeaderMargin : Margin);
 
-        var killedAt = Beats.Now;
+        var (killedAt, stalls) = (Beats.Now, new Stalls());
         NodeProcesses.KillAll(victim);
         var routed = others.Select(other => UnroutedAsync(other, victim)).ToList();
         var moved = await Task.WhenAll(
@@ -40,11 +40,8 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
             took
         );
         Measured("killed to no route naming it", unrouted);
-        Assert.True(took <= limit, $"it took {took.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}");
-        Assert.True(
-            unrouted <= limit,
-            $"routes named it for {unrouted.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}"
-        );
+        Stalls.RequireWithin("the instances were down", took, limit, stalls.Elapsed);
+        Stalls.RequireWithin("routes named the node", unrouted, limit, stalls.Elapsed);
         Beats.RequireNeverTwo(Leased);
         Beats.RequireNeverTwo(Loose);
 

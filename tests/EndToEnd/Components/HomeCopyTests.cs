@@ -32,9 +32,11 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
 
         // All data is compared, but data that has already arrived is not sent again.
         var before = SentBy(source);
+        network.SetQuota(from: 0, to: 1, bytes: Megabytes << 19);
         var job = await MoveAsync(Target, "--limit", "4MiB/s", "--verify");
         await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Target) > Megabytes << 18), Timeout);
         network.CutBoth(0, 1);
+        network.RemoveQuota(1);
         await Until.Holds(
             "the copy is interrupted",
             async () =>
@@ -54,9 +56,13 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         // A disk that is too small is detected before copying. A disk that fills up during the copy causes no data loss.
         var full = await MoveToSmallDiskAsync("not enough free space");
         Shell.Run("mount", "-o", "remount,size=400m", full);
+
+        // The disk cannot be made smaller than its contents.
+        network.SetQuota(from: 1, to: 2, bytes: Megabytes * 3L << 17);
         job = await MoveAsync(Full, "--limit", "4MiB/s");
         await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Full) > Megabytes << 17), Timeout);
         Shell.Run("mount", "-o", $"remount,size={Megabytes / 2}m", full);
+        network.RemoveQuota(2);
         await RequireRolledBackAsync(job, "has no space for the remaining data");
     }
 

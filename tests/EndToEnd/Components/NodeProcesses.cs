@@ -47,6 +47,23 @@ internal static class NodeProcesses
     }
 
     /// <summary>
+    /// Kills all processes of a node and waits until they have exited, so that none writes to the node's folder any more. This
+    /// includes processes that were started while the others were being listed.
+    /// </summary>
+    public static void KillAllAndWait(Node node)
+    {
+        var isEmpty = SpinWait.SpinUntil(
+            () =>
+            {
+                KillAll(node);
+                return Guard(node) is null && InstanceProcesses(node).Count == 0;
+            },
+            Until.DefaultTimeout
+        );
+        Assert.True(isEmpty, $"processes of {node.Name} do not exit");
+    }
+
+    /// <summary>
     /// Returns the instances and all processes that they started. Also searches the arguments, because some programs, such as
     /// nginx, overwrite their environment.
     /// </summary>

@@ -28,7 +28,10 @@ public sealed record CommandResult(string Line, int ExitCode, string Out, string
     public CommandResult Refused(int code, params string[] expectedTexts)
     {
         Exits(code);
-        Assert.StartsWith("error: ", Error, StringComparison.Ordinal);
+
+        // A command that waits prints notes first, depending on how long it takes.
+        var afterNotes = Error.Split('\n').FirstOrDefault(line => !line.StartsWith("note: ", StringComparison.Ordinal), "");
+        Assert.True(afterNotes.StartsWith("error: ", StringComparison.Ordinal), $"expected an error: {this}");
         Assert.All(expectedTexts, text => Assert.Contains(text, Error, StringComparison.OrdinalIgnoreCase));
         return this;
     }

@@ -6,7 +6,9 @@ namespace EndToEnd.Harness;
 /// <summary>The program under test: the one that PRYVD_PROGRAM names, or the one that was built with the tests.</summary>
 internal static class PryvdProgram
 {
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(45);
+    /// <summary>Ends a command that hangs. It is longer than the --timeout that tests pass to a command.</summary>
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(4);
+
     private static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM")
         ?? Path.Combine(AppContext.BaseDirectory, "pryvd");
 

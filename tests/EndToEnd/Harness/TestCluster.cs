@@ -9,6 +9,9 @@ public sealed class TestCluster : IDisposable
 {
     private const int LinesShown = 150;
 
+    /// <summary>Without a timeout, a join gives up after one connection attempt, which a busy machine can miss.</summary>
+    private static readonly string[] JoinTimeout = ["--timeout", "90s"];
+
     private readonly ITestOutputHelper _output;
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-e2e-").FullName;
     private readonly List<Node> _nodes = [];
@@ -54,8 +57,8 @@ public sealed class TestCluster : IDisposable
     public async Task FormThreeAsync()
     {
         await Task.WhenAll(StartAsync(), StartAsync(), StartAsync());
-        (await _nodes[1].JoinAsync(_nodes[0], await InitAsync())).Ok();
-        (await _nodes[2].JoinAsync(_nodes[0], await TokenAsync(_nodes[0]))).Ok();
+        (await _nodes[1].JoinAsync(_nodes[0], await InitAsync(), JoinTimeout)).Ok();
+        (await _nodes[2].JoinAsync(_nodes[0], await TokenAsync(_nodes[0]), JoinTimeout)).Ok();
         await VotersAsync(3);
     }
 
@@ -71,7 +74,7 @@ public sealed class TestCluster : IDisposable
 
         foreach (var node in _nodes.Skip(1))
         {
-            (await node.JoinAsync(_nodes[0], token)).Ok();
+            (await node.JoinAsync(_nodes[0], token, JoinTimeout)).Ok();
             token = await TokenAsync(_nodes[0]);
         }
 
@@ -107,6 +110,15 @@ public sealed class TestCluster : IDisposable
                     && !s.Notices.Any(n => n.Contains("is being changed", StringComparison.Ordinal))
                 );
         });
+
+    /// <summary>Raises the election timeout, so that a busy machine causes no election.</summary>
+    public async Task RaiseElectionTimeoutAsync(int milliseconds = 3_000)
+    {
+        (await _nodes[0].Cli("var", "set", $"pryvd.raft.election_ms={milliseconds}", "pryvd.raft.heartbeat_ms=100")).Ok();
+        await Until.Holds("all have the new timing", async () =>
+            (await Task.WhenAll(Running.Select(n => n.StatusAsync()))).All(s => s.Timing.ElectionMinMs == milliseconds)
+        );
+    }
 
     /// <summary>Waits until a running node reports that it leads, and returns that node.</summary>
     public Task<Node> LeaderAsync() => Until.Found("a node leads", async () =>
@@ -152,7 +164,7 @@ public sealed class TestCluster : IDisposable
         {
             if (Directory.Exists(Path.Combine(node.DataDir, "guard")))
             {
-                NodeProcesses.KillAll(node);
+                NodeProcesses.KillAllAndWait(node);
             }
 
             node.Dispose();

@@ -36,6 +36,19 @@ public sealed class LabNetwork : IDisposable
     /// <summary>Drops all packets from <paramref name="from"/> to <paramref name="to"/>.</summary>
     public void Cut(int from, int to) => Script("cut", Text(from + 1), Text(to + 1));
 
+    /// <summary>
+    /// Lets only this many more bytes pass from one host to another, until <see cref="RemoveQuota"/> is called. A transfer then
+    /// stops part-way, however late the test looks at it.
+    /// </summary>
+    public void SetQuota(int from, int to, long bytes) =>
+        Nft(
+            to,
+            "add table inet limited; add chain inet limited input { type filter hook input priority 1; }; "
+                + $"add rule inet limited input ip saddr 10.77.0.{from + 1} quota over {bytes} bytes drop"
+        );
+
+    public void RemoveQuota(int to) => Nft(to, "delete table inet limited");
+
     public void CutBoth(int a, int b)
     {
         Cut(a, b);
@@ -92,6 +105,8 @@ public sealed class LabNetwork : IDisposable
     public IEnumerable<int> OthersThan(int host) => Enumerable.Range(0, _hosts).Where(other => other != host);
 
     public void Dispose() => Script("down", Text(_hosts));
+
+    private void Nft(int host, string commands) => Shell.Run("nsenter", $"--net={Namespace(host)}", "nft", commands);
 
     private void Script(string verb, params string[] arguments) =>
         Shell.Run("bash", [Shell.Script("net.sh"), verb, _prefix, .. arguments]);

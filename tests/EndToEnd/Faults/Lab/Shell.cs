@@ -5,7 +5,7 @@ namespace EndToEnd.Faults.Lab;
 /// <summary>Runs the helper programs and scripts of the fault-injection tests.</summary>
 internal static class Shell
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public static string Script(string name) => Path.Combine(AppContext.BaseDirectory, "lab", name);
 

@@ -261,11 +261,23 @@ public abstract class RunContract : IAsyncLifetime
         );
         var started = await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
-        await Lab.EndDaemonAsync();
-        await DriverLab.Until("it is fenced", () => !DriverLab.IsAlive(started.Pid) && !DriverLab.IsAlive(child));
-        var dead = DriverLab.BootMs();
 
-        Assert.InRange(dead - request.LeaseEndBootMs!.Value, 0, 500);
+        // A thread of its own takes the time, because other tests can delay a continuation for seconds.
+        var fenced = Task.Factory.StartNew(
+            () =>
+            {
+                Assert.True(
+                    SpinWait.SpinUntil(() => !DriverLab.IsAlive(started.Pid) && !DriverLab.IsAlive(child), DriverLab.WaitTimeout)
+                );
+                return DriverLab.BootMs();
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+        await Lab.EndDaemonAsync();
+
+        Assert.InRange(await fenced - request.LeaseEndBootMs!.Value, 0, 500);
         await Lab.RestartDaemonAsync();
         Assert.Equal((RunEndCause.Fenced, 9), ((await Lab.EndOf(request)).Cause, (await Lab.EndOf(request)).Signal));
     }
