@@ -172,7 +172,7 @@ public static class Daemon
             return 0;
         }
 
-        log.Fatal("pryvd is stopping because it can no longer trust its own state: {Reason}", (await host.Fatal).Message);
+        log.Fatal("pryvd is stopping because its state may be corrupt: {Reason}", (await host.Fatal).Message);
         return 1;
     }
 
@@ -191,7 +191,8 @@ public static class Daemon
         else
         {
             log.Warning(
-                "Leadership could not be handed over before the stop: no other voter accepted it in time. The other voters will elect a leader after the election timeout"
+                "Leadership could not be handed over before the stop: no other voter took over in time. The other "
+                    + "voters will elect a leader after the election timeout"
             );
         }
     }

@@ -87,7 +87,7 @@ public sealed class ComponentTests(ITestOutputHelper output) : ClusterTest(outpu
         );
         (await node.Cli("component", "scale", "sleeper=1001")).Refused(1, "0 to 1000");
         (await node.Cli("component", "scale", "nobody=1")).Refused(4, "nobody");
-        (await node.Cli("component", "scale", "sleeper/0=1")).Refused(1, "name its component, sleeper");
+        (await node.Cli("component", "scale", "sleeper/0=1")).Refused(1, "specify its component, sleeper");
         (await node.Cli("scale", "sleeper=0")).Ok();
     }
 

@@ -66,7 +66,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         await host.ChangeAsync(async () =>
         {
             RequireNew();
-            await ReportProgress(responseStream, "admit", $"Asking {string.Join(", ", peers)} for admission", 10);
+            await ReportProgress(responseStream, "admit", $"Asking {string.Join(", ", peers)} to admit this node", 10);
             await MapIdentityErrorsAsync(async () =>
             {
                 await JoinFlow.RunAsync(
@@ -88,7 +88,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             () =>
                 session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready }
                 && session.LeaderSilence is not null,
-            "The state has not arrived yet; the node keeps trying, see 'pryvd status'",
+            "The cluster state has not arrived yet; the node keeps trying. 'pryvd status' shows the progress",
             context.CancellationToken,
             until
         );
@@ -146,10 +146,10 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         {
             not null => $"its log and state are kept in {archivePath}",
             null when purge => "its log and state are deleted",
-            null => "it had neither log nor state",
+            null => "the node had no log and no state",
         };
         return Directory.Exists(homes) && Directory.EnumerateFileSystemEntries(homes).Any()
-            ? $"{state}. The data of its instances stays in {homes}: save it or delete it by hand"
+            ? $"{state}. The data of its instances stays in {homes}: back it up or delete it manually"
             : state;
     }
 

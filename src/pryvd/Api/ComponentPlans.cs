@@ -134,7 +134,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             specs
                 .Where(spec => NeedsNoLease(input.Running, spec))
                 .Select(spec =>
-                    $"{spec.Name} stops while the cluster has no quorum, so that no instance ever runs twice. If it is stateless and a duplicate instance is harmless, set 'exclusive: false'."
+                    $"{spec.Name} stops while the cluster has no quorum, so that no instance ever runs twice. If the "
+                        + "component is stateless and a duplicate instance is harmless, set 'exclusive: false'."
                 )
         );
         reply.Versions.AddRange(specs.Select(spec => input.Running.Components.GetValueOrDefault(spec.Name)?.Version ?? 0));

@@ -165,7 +165,8 @@ internal static class ComponentRequests
                 break;
             case ("stop" or "start", true):
                 throw Errors.Invalid(
-                    $"A component is stopped or started as a whole; to stop {request.Target} alone, lower the count or drain its node."
+                    $"Only a whole component can be stopped or started. To stop {request.Target} alone, lower the count "
+                        + "or drain its node."
                 );
             case ("pause" or "resume" or "promote", true):
                 throw Errors.Invalid($"An update applies to all instances of a component; specify {instance.Component} instead.");
@@ -229,7 +230,8 @@ internal static class ComponentRequests
         )
         {
             throw Errors.Invalid(
-                $"'{Clip.To(request.Data, 32)}' is not a valid value for data; use expires or purged, or leave it empty to keep the data."
+                $"'{Clip.To(request.Data, 32)}' is not a valid value for 'data'; use expires or purged, or leave the "
+                    + "field empty to keep the data."
             );
         }
 
@@ -250,7 +252,7 @@ internal static class ComponentRequests
 
         if (InstanceId.TryParse(name, out var instance))
         {
-            throw Errors.Invalid($"{instance} is an instance; name its component, {instance.Component}.");
+            throw Errors.Invalid($"{instance} is an instance; specify its component, {instance.Component}.");
         }
 
         throw Errors.Invalid(

@@ -122,7 +122,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         if (!CopyPolicy.IsGood(copy))
         {
             throw Errors.Conflict(
-                $"Copy {copy.Id} cannot be restored: it is incomplete, or is not marked as belonging to this instance."
+                $"Copy {copy.Id} cannot be restored: it is incomplete, or has no marker file of this instance."
             );
         }
 

@@ -116,8 +116,8 @@ internal static class DataProtectionAlerts
         where state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
         where state.Running.StatusOf(assignment) is { } status && HasLasted(state, status.SinceMs, PlacementGrace, nowMs)
         let reason = standbyNode is { IsRemoved: false }
-            ? $"{standbyNode.Name}, which stores it, is dead"
-            : "no other node can store it"
+            ? $"{standbyNode.Name}, which stores the standby, is dead"
+            : "no other node can store one"
         select new Notice(
             AlertCode.StandbyMissing,
             $"instance/{assignment.Instance}",

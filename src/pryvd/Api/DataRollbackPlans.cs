@@ -43,8 +43,8 @@ internal static class DataRollbackPlans
         }
 
         var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
-        return $"Each instance of {spec.Name} is stopped while its last changes are copied{hook}. "
-            + "If the new version fails, its writes are rolled back and kept in a separate copy.";
+        return $"Each instance of {spec.Name} is stopped while its last changes are copied{hook}. If the new version fails, "
+            + "the data is rolled back, and the new version's writes are kept in a separate copy.";
     }
 
     /// <summary>Describes, per instance, which writes a data rollback would undo.</summary>
@@ -87,12 +87,13 @@ internal static class DataRollbackPlans
         if (isUnusable || DataRollbackScheduler.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(
-                $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was changed. "
-                    + "A copy is kept for a day, and only for the last update; 'pryvd backup restore' restores a backup."
+                $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was "
+                    + "changed. Such a copy is kept for a day, and only for the last update. 'pryvd backup restore' restores "
+                    + "a backup."
             );
         }
 
-        return $"{assignment.Instance} gets its data of {ClusterTimeText.Format(copy.MomentMs)} back. "
-            + $"The writes of the last {Age.Format(Math.Max(0, input.TimeMs - copy.MomentMs))} are set aside for a day.";
+        return $"{assignment.Instance} gets its data of {ClusterTimeText.Format(copy.MomentMs)} back. The writes of the last "
+            + $"{Age.Format(Math.Max(0, input.TimeMs - copy.MomentMs))} are kept in a separate copy for a day.";
     }
 }

@@ -97,7 +97,8 @@ internal static class EventFeed
             throw new RpcException(
                 new Status(
                     StatusCode.Unavailable,
-                    "The watch ended because this node is no longer active in its cluster; resume from the last position on another node."
+                    "The watch ended because this node is no longer active in its cluster; resume the watch on another "
+                        + "node, from the last position."
                 )
             );
         }

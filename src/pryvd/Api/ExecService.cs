@@ -30,7 +30,7 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
             || requestStream.Current.Order is not { Command.Count: < MaxArguments } request
         )
         {
-            throw Errors.Invalid($"The first message must be the command to run, with at most {MaxArguments} words.");
+            throw Errors.Invalid($"The first message must be the command to run, with at most {MaxArguments} arguments.");
         }
 
         var session = host.RequireSession();
@@ -107,7 +107,8 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
             throw Errors.Conflict(
-                $"Node {node.Name}, which hosts {request.Instance}, runs an older version that cannot run commands in instances. Update it first."
+                $"Node {node.Name}, which hosts {request.Instance}, runs an older version that cannot run commands in "
+                    + "instances. Upgrade that node first."
             );
         }
         catch (Exception failure)
@@ -117,7 +118,9 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
             throw new RpcException(
                 new Status(
                     StatusCode.Unavailable,
-                    $"No connection to node {node.Name}, which hosts {request.Instance}: {(failure as RpcException)?.Status.Detail ?? failure.Message}. If the command was running there, it is terminated."
+                    $"No connection to node {node.Name}, which hosts {request.Instance}: "
+                        + $"{(failure as RpcException)?.Status.Detail ?? failure.Message}. If the command was already "
+                        + "running, it is terminated."
                 )
             );
         }

@@ -15,9 +15,10 @@ internal static class FrontDoorVars
         key switch
         {
             "https.pem" or "https.previous.pem" when ServerPem.Validate(ExtraVar.Unquote(json)) is { } error =>
-                $"{key} was not changed, because {error}. It needs the certificate, its chain and its key in PEM format.",
+                $"{key} was not changed, because {error}. The value must contain the certificate, its chain and its key "
+                    + "in PEM format.",
             "https.behind" when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
-                $"{key} was not changed: it needs addresses or networks that are separated by spaces, such as 10.0.0.0/8.",
+                $"{key} was not changed: the value must be addresses or networks, separated by spaces, such as 10.0.0.0/8.",
             _ => null,
         };
 

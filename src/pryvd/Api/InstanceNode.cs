@@ -63,8 +63,10 @@ internal static class InstanceNode
         {
             throw Errors.Conflict(
                 failure.StatusCode == StatusCode.Unimplemented
-                    ? $"Node {node.Name}, which hosts {instance}, runs an older version that does not know this command. Update it first."
-                    : $"Node {node.Name} has {instance}, and {why}, but {ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back."
+                    ? $"Node {node.Name}, which hosts {instance}, runs an older version that does not know this command. "
+                        + "Upgrade that node first."
+                    : $"Node {node.Name} hosts {instance}, and {why}, but "
+                        + $"{ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back."
             );
         }
     }

@@ -75,7 +75,8 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
         if (to.Length > 0 && !LostHome.IsHomeNodeRemoved(state, assignment) && !LostHome.IsLost(state, assignment))
         {
             throw Errors.Conflict(
-                $"{instance} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. 'pryvd component move {instance} --to {to}' moves both."
+                $"{instance} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. "
+                    + $"'pryvd component move {instance} --to {to}' moves the instance and its data."
             );
         }
 

@@ -79,7 +79,7 @@ internal static class LastCopyCheck
             LastCopyKind.Standby => $"Bring the instance's node back or run 'pryvd component failover {first.Instance}' first",
             LastCopyKind.ScaledDown =>
                 $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
-            _ => $"'pryvd component explain {first.Instance}' shows how to recover it first",
+            _ => $"'pryvd component explain {first.Instance}' shows how to recover the instance first",
         };
         throw Errors.Conflict($"{LastCopy.Warning(node.Name, refused)} Nothing was changed. {advice}, or pass --accept-loss.");
     }

@@ -184,7 +184,8 @@ internal sealed class LogRelay(
             ? $"{node.Name} ({node.Address})"
             : assignment.Node.Value;
         var reason =
-            $"Node {name}, where {assignment.Instance} is, cannot be reached: {failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
+            $"Node {name}, which hosts {assignment.Instance}, cannot be reached: "
+                + $"{failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
         if (!request.Follow || !_hasWritten)
         {
             throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure)

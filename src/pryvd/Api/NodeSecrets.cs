@@ -51,7 +51,8 @@ internal sealed class NodeSecrets(
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,
-                    $"Node {node.Name} may not read {remaining.First()}: no instance there uses it, and the node has the tag operate=no. Run the command on another node."
+                    $"Node {node.Name} may not read {remaining.First()}: no instance on that node uses the secret, and "
+                        + "the node has the tag operate=no. Run the command on another node."
                 )
             );
         }

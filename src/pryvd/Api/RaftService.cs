@@ -54,7 +54,8 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             var session =
                 (host.Session ?? throw Errors.NotInCluster()) as MemberSession
                 ?? throw Errors.Conflict(
-                    "This node is an observer and has no log to recover from; recover on a voter, see 'pryvd raft peers'."
+                    "This node is an observer and has no log to recover from; run the recovery on a voter; see "
+                        + "'pryvd raft peers'."
                 );
             if (host.Phase != NodePhase.Running)
             {
@@ -73,7 +74,8 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             {
                 await RecoverFlow.RunAsync(host, session);
                 plan.Message =
-                    $"Epoch {plan.Epoch} has started with only this node. To rejoin each other node: stop pryvd, move its log and state away but leave its identity files in place, and start pryvd.";
+                    $"Epoch {plan.Epoch} has started with only this node. To rejoin each other node: stop pryvd, move "
+                        + "its log and state to another folder, leave its identity files in place, and start pryvd.";
             }
 
             return plan;

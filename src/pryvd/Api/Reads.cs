@@ -32,7 +32,7 @@ public sealed class Reads(NodeHost host)
         {
             // This node reloaded its cluster state during the read. The reloaded state may be older than the read index that the
             // leader confirmed, so the read must fail.
-            throw Errors.NoLeader("This node restarted its cluster session during the read");
+            throw Errors.NoLeader("This node reconnected to the cluster during the read");
         }
 
         var view = session.Store.Read();

@@ -52,7 +52,9 @@ internal static class RunningNotices
                 new Notice(
                     AlertCode.LeasedInstancesStopped,
                     "cluster/leases",
-                    $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum again: another node may take over instances with 'home: anywhere', 'home: standby' or 'replicas'."
+                    $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum "
+                        + "again. The reason is that another node may take over instances with 'home: anywhere', 'home: "
+                        + "standby' or 'replicas'."
                 ),
             ];
     }
@@ -118,7 +120,7 @@ internal static class RunningNotices
         {
             yield return Create(
                 hasSuccessor[true],
-                $"{node.Name} is dead and had the primary of {ListNames([.. hasSuccessor[true]])}; another copy takes over."
+                $"{node.Name} is dead and had the primary of {ListNames([.. hasSuccessor[true]])}; another replica takes over."
             );
         }
 
@@ -141,7 +143,8 @@ internal static class RunningNotices
             var when = failoverMs > nowMs ? $"in {Age.Format(failoverMs - nowMs)}" : "as soon as possible";
             yield return Create(
                 shutDown[false],
-                $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby {when}. 'pryvd component failover INSTANCE' does it now."
+                $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby {when}. "
+                    + $"'pryvd component failover INSTANCE' fails over now."
                     + WithoutStandby(state, node, isAutomatic[true])
             ) with
             {
@@ -153,7 +156,9 @@ internal static class RunningNotices
         {
             yield return Create(
                 isAutomatic[false],
-                $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest writes."
+                $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run until that node is back. If that "
+                    + $"takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest "
+                    + $"writes."
                     + WithoutStandby(state, node, isAutomatic[false])
             );
         }
@@ -162,7 +167,8 @@ internal static class RunningNotices
         {
             yield return Create(
                 hasStandby[false],
-                $"{node.Name} is dead; {ListNames([.. hasStandby[false]])} cannot run before it is back. {RecoveryAdvice(node, hasStandby[false].Any(assignment => HasBackup(state, assignment)))}"
+                $"{node.Name} is dead; {ListNames([.. hasStandby[false]])} cannot run until that node is back. "
+                    + $"{RecoveryAdvice(node, hasStandby[false].Any(assignment => HasBackup(state, assignment)))}"
             );
         }
 
@@ -188,9 +194,10 @@ internal static class RunningNotices
 
     private static string RecoveryAdvice(Node node, bool hasBackups) =>
         !node.MayBeAbandoned
-            ? $"Its last report was: {node.Condition!.Text}"
+            ? $"The node's last report was: {node.Condition!.Text}"
             : DiskCopies.Advice(node)
-                ?? $"If it never comes back, 'pryvd node decommission {node.Name}' removes it{(hasBackups ? ", and 'pryvd backup restore --lost' then restores the last backups on other nodes" : "")}.";
+                ?? $"If the node never comes back, 'pryvd node decommission {node.Name}' removes "
+                    + $"it{(hasBackups ? ", and 'pryvd backup restore --lost' then restores the last backups on other nodes" : "")}.";
 
     private static IEnumerable<Notice> Idle(ClusterState state, NodeDowntime downtime)
     {
@@ -229,7 +236,9 @@ internal static class RunningNotices
             .Select(assignments => new Notice(
                 AlertCode.HomeLost,
                 $"component/{assignments[0].Instance.Component}",
-                $"{ListNames(assignments)} lost {(assignments.Count == 1 ? "its" : "their")} data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last {(assignments.Count == 1 ? "backup" : "backups")} on other nodes."
+                $"{ListNames(assignments)} lost {(assignments.Count == 1 ? "its" : "their")} data with a node that was "
+                    + "removed from the cluster. 'pryvd backup restore --lost' restores the last "
+                    + $"{(assignments.Count == 1 ? "backup" : "backups")} on other nodes."
             ))
             .Concat(
                 unsaved.Select(assignment =>
@@ -248,7 +257,8 @@ internal static class RunningNotices
                         InstanceNotice(
                             AlertCode.HomeLost,
                             assignment,
-                            $"{assignment.Instance} does not run: its node was removed from the cluster, and no other copy of it is healthy; 'pryvd component explain {assignment.Instance}' shows details."
+                            $"{assignment.Instance} does not run: its node was removed from the cluster, and no other "
+                                + $"replica is healthy. 'pryvd component explain {assignment.Instance}' shows details."
                         )
                     )
             )
@@ -340,7 +350,8 @@ internal static class RunningNotices
         select RunNotice(
             AlertCode.RunMissed,
             assignment,
-            $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; 'pryvd component explain {assignment.Instance}' shows why. It runs once as soon as it can."
+            $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; "
+                + $"'pryvd component explain {assignment.Instance}' shows why. The missed run starts as soon as possible."
         );
 
     private static Notice RunNotice(AlertCode code, Assignment assignment, string text) =>

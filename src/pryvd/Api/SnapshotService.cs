@@ -32,7 +32,8 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Pryv.
                 throw new RpcException(
                     new Status(
                         StatusCode.ResourceExhausted,
-                        $"{MaxConcurrent} snapshots are being saved from this node already; wait until one is done."
+                        $"{MaxConcurrent} snapshots are being saved from this node already; wait until one of them has "
+                            + "finished."
                     )
                 );
             }

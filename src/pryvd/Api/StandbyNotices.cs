@@ -25,7 +25,9 @@ internal static class StandbyNotices
                 new Notice(
                     AlertCode.NoSecondCopy,
                     "cluster/standbys",
-                    $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy on another node, at most 5 minutes old; 0s turns this advice off."
+                    $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on "
+                        + $"only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a "
+                        + "second copy on another node, at most 5 minutes old; the value 0s turns this advice off."
                 ),
             ];
     }

@@ -66,6 +66,6 @@ internal static class TakeoverNotices
 
         return successor.SyncMs == 0
             ? "all writes that it has not replicated yet"
-            : $"the writes since it fell behind, {Age.Format(nowMs - state.PastMs(successor.SyncMs))} ago";
+            : $"the writes since the replica fell behind, {Age.Format(nowMs - state.PastMs(successor.SyncMs))} ago";
     }
 }

@@ -103,7 +103,8 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
         )
         {
             throw Errors.Conflict(
-                "The request id belongs to another request, or its token has already been deleted; try again with a new request id."
+                "The request id was used for another request, or the token that it created has been deleted. Try again "
+                    + "with a new request id."
             );
         }
 

@@ -14,7 +14,8 @@ internal static class UpgradeNotices
     [
         (
             CommandVersions.Second,
-            "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, sources of machines, and updates with canaries, pauses and rollbacks"
+            "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, discovery sources, "
+                + "and updates with canaries, pauses and rollbacks"
         ),
         (CommandVersions.Third, "failover only to replicas that have all acknowledged writes"),
         (
@@ -56,7 +57,8 @@ internal static class UpgradeNotices
         var all = string.Join("; ", versions.Select(group => $"pryvd {group.Key} on {ListNames([.. group])}"));
         return
         [
-            $"The nodes have different versions: {all}. {(waiting.Count > 0 ? $"These features become available when all run the newest: {string.Join("; ", waiting)}." : "Upgrade the older ones.")}",
+            $"The nodes have different versions: {all}. "
+                + $"{(waiting.Count > 0 ? $"These features become available when all nodes run the newest version: {string.Join("; ", waiting)}." : "Upgrade the older ones.")}",
         ];
     }
 
@@ -73,8 +75,9 @@ internal static class UpgradeNotices
             ? []
             :
             [
-                $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade does not stop instances. Running instances are safe; containers may need the new guard. "
-                    + "A reboot updates it: 'pryvd node roll --reboot' reboots the machines one at a time.",
+                $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade does not stop "
+                    + "instances. Running instances are safe, but containers may need the new guard. A reboot updates the "
+                    + "guard: 'pryvd node roll --reboot' reboots the machines one at a time.",
             ];
     }
 

@@ -147,7 +147,8 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         )
         {
             throw Errors.Conflict(
-                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it."
+                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)} "
+                    + $"('stays_in' of {user.Component}), and {target} is in a different one."
             );
         }
 

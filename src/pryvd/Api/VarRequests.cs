@@ -64,7 +64,8 @@ internal static class VarRequests
         if (item.Secret && write.Json.Length > MaxSecretBytes)
         {
             throw Errors.Invalid(
-                $"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most {MaxSecretBytes}; keep large content in a file and store its path in the variable"
+                $"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most "
+                    + $"{MaxSecretBytes}; keep large content in a file, and store the file's path in the variable"
             );
         }
 

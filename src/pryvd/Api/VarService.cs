@@ -82,8 +82,10 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var previous = FindPrevious(history, request.Version)
             ?? throw Errors.NotFound(
                 request.Version > 0
-                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not retained, or records a deletion; 'pryvd var history {name.Key}' shows the available versions."
-                    : $"There is no earlier value of {name.Key} in scope {name.Scope}; if it was set by mistake, 'pryvd var delete {name.Key}' removes it."
+                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is no longer stored, or is the "
+                        + $"version that deleted the variable; 'pryvd var history {name.Key}' shows the available versions."
+                    : $"There is no earlier value of {name.Key} in scope {name.Scope}; if the variable was set by "
+                        + $"mistake, 'pryvd var delete {name.Key}' removes it."
             );
         var currentVersion = history[0].Deleted ? 0 : history[0].Version;
         var set = new VarAssignment
@@ -180,7 +182,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         ReplySize.Require(
             items.Sum(item => (long)VarMessages.Size(item)),
             $"The variable list of node {request.Node}",
-            "list it by scope, in pages"
+            "list the variables by scope, in pages"
         );
         var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return Reply(resolved, shown, info);

@@ -60,7 +60,10 @@ internal static class VersionMessages
         return CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' restores both, 'pryvd component delete {command.Name} --purge' deletes them now."
+                $"its last version and its data stay until "
+                    + $"{DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} "
+                    + $"UTC. 'pryvd component rollback {command.Name}' restores both, and "
+                    + $"'pryvd component delete {command.Name} --purge' deletes them now."
             )
             : "its data stays on its nodes until you delete it. Once all nodes run this version of pryvd, deleted components can be restored.";
     }

@@ -28,7 +28,10 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
             if (free < size + FreeSpaceGuard.MinFreeBytes)
             {
                 throw new ResticException(
-                    $"Not enough space for {Quantities.FormatApproximateSize(size)} on the disk of {target}: {Quantities.FormatApproximateSize(free)} are free, of which {Quantities.FormatApproximateSize(FreeSpaceGuard.MinFreeBytes)} are reserved for this node. Free some space there."
+                    $"Not enough space for {Quantities.FormatApproximateSize(size)} on the disk of {target}: "
+                        + $"{Quantities.FormatApproximateSize(free)} are free, of which "
+                        + $"{Quantities.FormatApproximateSize(FreeSpaceGuard.MinFreeBytes)} are reserved for this node. Free "
+                        + "space on that disk."
                 );
             }
 
@@ -48,7 +51,7 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
             catch (OperationCanceledException) when (freeSpace.AbortReason is not null)
             {
                 throw new ResticException(
-                    $"The backup could not be restored completely: {freeSpace.AbortReason}. Free some space there."
+                    $"The backup could not be restored completely: {freeSpace.AbortReason}. Free space on that disk."
                 );
             }
 

@@ -36,7 +36,8 @@ public static class BackupSchedule
             .ToList();
         return missing.Count == 0
             ? null
-            : $"There is no recent backup of {ListNames(missing)}. 'pryvd job list' shows why; 'pryvd backup create' makes one now";
+            : $"There is no recent backup of {ListNames(missing)}. 'pryvd job list' shows why; 'pryvd backup create' "
+                + "starts a backup now";
     }
 
     /// <summary>Describes where backups are stored and when the last one was created.</summary>

@@ -52,7 +52,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
                 requireComplete: false
             );
             throw new ResticException(
-                $"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticOutput.Tail(all.Length > 0 ? all : readErrors)}"
+                $"Some files could not be read. Backup {Result().Copy[..8]} has all other files and is marked as "
+                    + $"incomplete: {ResticOutput.Tail(all.Length > 0 ? all : readErrors)}"
             );
         }
 

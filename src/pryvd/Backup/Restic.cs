@@ -86,7 +86,7 @@ internal sealed class Restic(Repository repository)
             {
                 if (tries == 1)
                 {
-                    ReportWaiting($"waiting for another process to finish with {repository.Location}");
+                    ReportWaiting($"waiting for another process to stop using {repository.Location}");
                 }
 
                 // Retrying is safe, because the command has changed nothing yet. 'restic unlock' removes only the locks of dead
@@ -159,7 +159,7 @@ internal sealed class Restic(Repository repository)
 
             if (isReadOnly)
             {
-                throw new ResticException($"{repository.Location} is read-only, so nothing can be saved or deleted there.")
+                throw new ResticException($"{repository.Location} is read-only, so backups cannot be saved or deleted.")
                 {
                     IsReadOnly = true,
                 };
@@ -173,8 +173,9 @@ internal sealed class Restic(Repository repository)
         {
             // Detect failed deletions from the error output, because restic does not always report them in its exit code.
             _ when isDeletionRefused => throw new ResticException(
-                $"Deleting data at {repository.Location} failed, so it is still there. Check whether the server permits deletions. "
-                    + $"restic said: {Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"
+                $"Deleting data at {repository.Location} failed, so the data still exists. Check whether the server "
+                    + "permits deletions. restic said: "
+                    + $"{Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"
             ),
             0 => "",
             IncompleteExitCode when arguments[0] == "backup" => errors.ToString(),

@@ -50,8 +50,8 @@ internal static partial class ResticOutput
             $"Another process is using {location}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."
         ),
         ("no space left on device", location => $"The disk is full. Free some space at {location}, or on this machine."),
-        ("Insufficient Storage", location => $"The server of {location} is full. Free some space there."),
-        ("StorageFull", location => $"The server of {location} is full. Free some space there."),
+        ("Insufficient Storage", location => $"The server of {location} is full. Free space on that server."),
+        ("StorageFull", location => $"The server of {location} is full. Free space on that server."),
     ];
 
     /// <summary>Returns the cause of a failure and, if known, the remedy.</summary>
@@ -74,7 +74,7 @@ internal static partial class ResticOutput
         }
 
         return last.Length == 0
-            ? $"restic was terminated before it finished with {location}."
+            ? $"restic was terminated while it was using {location}."
             : $"restic failed at {location}: {BackupSettings.MaskPasswords(last)}";
     }
 

@@ -18,7 +18,7 @@ internal static class ExitCode
     [
         ($"{Done}", "done"),
         ($"{Failed}", "failed, or a value was rejected"),
-        ($"{WrongUsage}", "wrong usage or settings, no request was sent to the daemon"),
+        ($"{WrongUsage}", "wrong usage or settings; no request was sent to the daemon"),
         ($"{NoLeader}", "no leader or quorum"),
         ($"{NotFound}", "not found"),
         ($"{Conflict}", "conflict"),

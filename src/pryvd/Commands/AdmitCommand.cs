@@ -94,7 +94,8 @@ internal static class AdmitCommand
             return known.Id.Value == record.Id
                 ? null
                 : Reply.Conflict(
-                    $"node {record.Name} is known with id {known.Id}, but the certificate was made for {record.Id}; sign one for the known id and propose again"
+                    $"node {record.Name} is known with id {known.Id}, but the certificate was made for {record.Id}; "
+                        + "issue a certificate for the known id and try again"
                 );
         }
 

@@ -128,7 +128,8 @@ internal static class ClusterCommands
         if (cluster.ClusterVersion < CommandVersions.Second || command.TimeMs <= 0 || command.TimeMs >= before)
         {
             return Reply.Conflict(
-                $"the cluster's time is {before} and its version {cluster.ClusterVersion}; it is set back to an earlier time only, from version {CommandVersions.Second} on"
+                $"the cluster's time is {before} and its version {cluster.ClusterVersion}; the time can only be set "
+                    + $"back, and only from version {CommandVersions.Second} on"
             );
         }
 
@@ -153,7 +154,7 @@ internal static class ClusterCommands
             || command.RecoveryPublicKey.Length > Limits.BlobBytes
         )
         {
-            return $"the authority's certificate, the wrapped keys and the recovery key have at most {Limits.BlobBytes} bytes each";
+            return $"the CA certificate, the encrypted keys and the recovery key may have at most {Limits.BlobBytes} bytes each";
         }
 
         return NodeRecords.Validate(command.Node)

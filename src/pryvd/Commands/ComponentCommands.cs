@@ -172,7 +172,10 @@ internal static class ComponentCommands
         if (old is not null && WouldOrphanData(transaction, old.Spec, spec))
         {
             return Reply.Conflict(
-                $"component {write.Name} would lose access to its data, because {(spec.Parts.Count > 0 ? "parts store their data in separate folders" : "its parts stored the data in separate folders")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders"
+                $"component {write.Name} would lose access to its data, because "
+                    + $"{(spec.Parts.Count > 0 ? "parts store their data in separate folders" : "its parts stored the data in separate folders")}. "
+                    + "Apply it under another name, stop both components, and copy the data into the new component's "
+                    + "folders; 'pryvd component render' names the folders"
             );
         }
 
@@ -230,7 +233,8 @@ internal static class ComponentCommands
             || (clusterVersion < CommandVersions.Second && spec.Files.Count > 0)
         )
         {
-            return $"the spec of component '{Clip.To(write.Name, Names.MaxName)}' is that of '{Clip.To(spec.Name, Names.MaxName)}', or not in canonical form; apply it with this version of pryvd";
+            return $"the spec of component '{Clip.To(write.Name, Names.MaxName)}' belongs to component "
+                + $"'{Clip.To(spec.Name, Names.MaxName)}', or is not in canonical form; apply it with this version of pryvd";
         }
 
         return SpecRules.Validate(spec, clusterVersion >= CommandVersions.Second) is [var first, ..]

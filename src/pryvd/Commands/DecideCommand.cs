@@ -366,7 +366,7 @@ internal static partial class DecideCommand
     {
         if (component.Spec.Update?.Verify is null || old.RunVersion != component.RunVersion || old.Verify == old.RunVersion)
         {
-            return $"{old.Instance} has nothing to verify, another version, or is being verified already";
+            return $"{old.Instance} cannot be verified: it has no verify check, runs another version, or is already being verified";
         }
 
         transaction.Change(old, WithReason(old with { Verify = old.RunVersion }, decision), "instance.verify");
@@ -375,7 +375,7 @@ internal static partial class DecideCommand
 
     private static string? Start(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
-        if ((CheckShouldRun(component, old.Instance) ?? (old.Wanted ? $"{old.Instance} is wanted already" : null)) is { } error)
+        if ((CheckShouldRun(component, old.Instance) ?? (old.Wanted ? $"{old.Instance} is already set to run" : null)) is { } error)
         {
             return error;
         }
@@ -549,7 +549,7 @@ internal static partial class DecideCommand
             .State.Running.Assignments.CopiesOf(instance)
             .FirstOrDefault(item => item.Instance != instance && item.Node == node)
             is { } other
-            ? $"{other.Instance}, another copy of it, is on that node"
+            ? $"{other.Instance}, another replica of the same instance, is on that node"
             : null;
 
     private static string? CheckNodeAccepts(StateTransaction transaction, NodeId id, long decidedFrom)
@@ -589,14 +589,15 @@ internal static partial class DecideCommand
         var specPorts = StandIns.WithSparePorts(spec);
         if (ports.Count != specPorts.Count || ports.Values.Distinct().Count() < ports.Count)
         {
-            return $"{instance} has {specPorts.Count} ports, but the decision assigns {ports.Count}, or one number twice";
+            return $"{instance} has {specPorts.Count} ports, but the decision assigns {ports.Count}, or assigns the same port "
+                + "twice";
         }
 
         foreach (var (name, wanted) in specPorts)
         {
             if (!ports.TryGetValue(name, out var number) || number is < 1 or > SpecLimits.MaxPort || (wanted ?? number) != number)
             {
-                return $"port {name} of {instance} was not given its number";
+                return $"port {name} of {instance} was not assigned its configured number";
             }
         }
 

@@ -26,8 +26,8 @@ internal static class DerivedComponents
             var part = wanted.Parts[0].Name;
             if (IsTaken(state.Running, wanted))
             {
-                return $"the copies of {spec.Name}/{part} need the name {wanted.Name}, which another component has; "
-                    + "rename one of them";
+                return $"the copies of {spec.Name}/{part} need the name {wanted.Name}, which another component has; rename the "
+                    + "part or that component";
             }
 
             if (spec.Parts.Count > 1 && state.Cluster?.Network is null)
@@ -48,8 +48,8 @@ internal static class DerivedComponents
         component is { Deleting: false, Spec.Parts.Count: > 1 } && component.Spec.Parts.Any(part => part.Nodes > 1);
 
     public static string BelongsToOwner(ComponentSpec derived) =>
-        $"{derived.Name} runs copies of a part of {derived.Owner} and follows that component; "
-        + $"use the command on {derived.Owner}, or change 'nodes' in its file";
+        $"{derived.Name} runs copies of a part of {derived.Owner} and is managed through that component; run the "
+            + $"command for {derived.Owner}, or change 'nodes' in its file";
 
     /// <summary>
     /// Creates, updates and deletes the derived components, which run the owner component's parts on other nodes. Nothing changes

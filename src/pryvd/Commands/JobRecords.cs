@@ -115,7 +115,8 @@ public static class JobRecords
             + (record.Work?.Command.Length ?? 0)
             + record.Values.Sum(item => (long)item.Key.Length + item.Value.Length);
         return length > Limits.JobCharacters || !record.Values.Keys.All(Names.IsName)
-            ? $"the state of the job has {length} characters, at most {Limits.JobCharacters} are possible, under names of letters, digits and ._-"
+            ? $"the state of the job has {length} characters, at most {Limits.JobCharacters} are allowed, and its keys "
+                + "may contain only letters, digits and ._-"
             : null;
     }
 

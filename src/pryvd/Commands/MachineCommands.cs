@@ -70,7 +70,8 @@ internal static class MachineCommands
             || machines.Count > MachineSource.MaxMachines
         )
         {
-            return $"a source has a name, a problem of at most {MachineSource.MaxErrorLength} characters and at most {MachineSource.MaxMachines} machines";
+            return $"a discovery source must have a name, an error text of at most {MachineSource.MaxErrorLength} characters "
+                + $"and at most {MachineSource.MaxMachines} machines";
         }
 
         return machines.DistinctBy(machine => machine.Name).Count() < machines.Count

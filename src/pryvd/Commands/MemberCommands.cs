@@ -91,7 +91,8 @@ internal static class MemberCommands
             "expired" => Expire(transaction, node),
             "decommissioned" or "left" => Decommission(transaction, node, command.Why),
             _ => Reply.Invalid(
-                $"a node is dismissed as decommissioned, left or expired, not as '{Clip.To(command.Why, Names.MaxName)}'"
+                "the reason for removing a node must be decommissioned, left or expired, not "
+                    + $"'{Clip.To(command.Why, Names.MaxName)}'"
             ),
         };
     }

@@ -52,7 +52,8 @@ internal static class NodeCommands
         )
         {
             return Reply.Invalid(
-                $"node {node.Name} cannot change from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': both must be states, and decommissioned is reached by dismissing the node"
+                $"node {node.Name} cannot change from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': "
+                    + "both must be valid states, and only removing a node makes it decommissioned"
             );
         }
 
@@ -66,7 +67,8 @@ internal static class NodeCommands
         if (!NodeLifecycle.Allows(from, to))
         {
             return Reply.Conflict(
-                $"node {node.Name} cannot change from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}"
+                $"node {node.Name} cannot change from {from.Word()} to {to.Word()}; from its current state it can "
+                    + $"become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}"
             );
         }
 

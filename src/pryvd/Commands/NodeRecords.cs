@@ -93,7 +93,8 @@ public static class NodeRecords
         && certificate.Der.Length is > 0 and <= Limits.BlobBytes
         && certificate.NotAfterMs is >= 0 and <= Limits.MaxTimeMs
             ? null
-            : $"the command contains no valid certificate: a serial of 1 to {MaxSerial} hexadecimal digits, a key hash of {HashBytes} bytes, at most {Limits.BlobBytes} bytes of DER and an end of validity are needed";
+            : $"the command contains no valid certificate: a serial of 1 to {MaxSerial} hexadecimal digits, a key hash of "
+                + $"{HashBytes} bytes, at most {Limits.BlobBytes} bytes of DER and an expiry time are needed";
 
     internal static string? ValidateSealingKey(ByteString key) =>
         key.Length <= Limits.BlobBytes ? null : $"the sealing key has {key.Length} bytes, at most {Limits.BlobBytes} are allowed";

@@ -54,7 +54,8 @@ internal static class NotificationCommand
             || command.Open.Any(alert => alert.Key.Length is 0 or > Notice.MaxKey)
         )
         {
-            return $"a receiver has a name, a problem of at most {NotificationState.MaxErrorLength} characters and at most {NotificationState.MaxOpen} open alerts of at most {Notice.MaxKey} characters";
+            return $"a receiver must have a name, an error text of at most {NotificationState.MaxErrorLength} characters and "
+                + $"at most {NotificationState.MaxOpen} open alerts of at most {Notice.MaxKey} characters";
         }
 
         return command.Open.DistinctBy(alert => alert.Key).Count() < command.Open.Count

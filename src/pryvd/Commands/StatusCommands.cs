@@ -21,7 +21,7 @@ internal static class StatusCommands
         var count = command.Nodes.Sum(node => (long)node.Statuses.Count);
         if (count is 0 or > Limits.StatusesInCommand)
         {
-            return Reply.Invalid($"a command records from 1 to {Limits.StatusesInCommand} statuses, not {count}");
+            return Reply.Invalid($"a command must record from 1 to {Limits.StatusesInCommand} statuses, not {count}");
         }
 
         var reply = Reply.Ok();
@@ -52,7 +52,7 @@ internal static class StatusCommands
 
         if (command.GraceMs is < 0 or > Limits.MaxGraceMs)
         {
-            return Reply.Invalid($"a grace of {command.GraceMs} ms is not possible; it is from 0 to {Limits.MaxGraceMs} ms");
+            return Reply.Invalid($"a grace of {command.GraceMs} ms is invalid; expected 0 to {Limits.MaxGraceMs} ms");
         }
 
         var before = transaction.State.Running.Graces.GetValueOrDefault(node.Id);

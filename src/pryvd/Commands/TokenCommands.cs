@@ -18,7 +18,7 @@ internal static class TokenCommands
 
         if (transaction.State.Tokens.ContainsKey(command.Id))
         {
-            return Reply.Conflict($"there is a token {command.Id} already; make one with another id");
+            return Reply.Conflict($"there is a token {command.Id} already; create the token with another id");
         }
 
         PruneIfFull(transaction);

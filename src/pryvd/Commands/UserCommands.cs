@@ -101,7 +101,7 @@ internal static class UserCommands
 
         if (command.Keys.Count is 0 or > Limits.WritesInCommand)
         {
-            return Reply.Invalid($"a command removes from 1 to {Limits.WritesInCommand} users, not {command.Keys.Count}");
+            return Reply.Invalid($"a command must remove from 1 to {Limits.WritesInCommand} users, not {command.Keys.Count}");
         }
 
         var removed = new List<User>();
@@ -234,7 +234,7 @@ internal static class UserCommands
     {
         if (command.Users.Count is 0 or > Limits.WritesInCommand)
         {
-            return Reply.Invalid($"a command adds from 1 to {Limits.WritesInCommand} users, not {command.Users.Count}");
+            return Reply.Invalid($"a command must add from 1 to {Limits.WritesInCommand} users, not {command.Users.Count}");
         }
 
         if (transaction.State.Running.Components.GetValueOrDefault(command.Component) is not { } component)

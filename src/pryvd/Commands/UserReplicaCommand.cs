@@ -89,7 +89,7 @@ internal static class UserReplicaCommand
 
         if (replica.Part.Length > 0 && !Names.IsName(replica.Part))
         {
-            return Reply.Invalid("a part has letters, digits and ._-");
+            return Reply.Invalid("a part name may contain only letters, digits and ._-");
         }
 
         if (transaction.State.Running.Assignments.ServingOf(replica.Instance) is null)

@@ -44,7 +44,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
             );
         if (foreign is not null)
         {
-            throw new DevException($"{foreign} is not the data of a node, so nothing was removed.");
+            throw new DevException($"{foreign} is not a node's data folder, so nothing was removed.");
         }
 
         for (var number = 1; number <= MaxNodes && Directory.Exists(folder); number++)

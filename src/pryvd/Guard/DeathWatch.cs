@@ -67,7 +67,8 @@ internal sealed class DeathWatch : IDisposable
         catch (GuardException failure)
         {
             throw new GuardException(
-                $"{failure.Message} This helper kills leased instances when the guard dies, so no leased instance can be started without it.",
+                $"{failure.Message} This helper kills leased instances when the guard dies, so no leased instance can "
+                    + "start without the helper.",
                 failure
             );
         }

@@ -66,10 +66,10 @@ internal static class ExecutableCheck
         var head = Head(executable);
         if (Interpreter(head) is { } interpreter && !File.Exists(interpreter))
         {
-            return $"no such file: its first line names {interpreter}. Is its package installed on this node?";
+            return $"no such file: the script's first line names {interpreter}. Is that interpreter installed on this node?";
         }
 
-        return IsForeign(head) ? "it is not an executable for this machine. Is it built for this architecture?" : null;
+        return IsForeign(head) ? "the file is not an executable for this machine. Is it built for this architecture?" : null;
     }
 
     private static string? FindMountError(string executable) =>

@@ -172,7 +172,7 @@ internal sealed class GuardLoop(
 
     private void RestartDeathWatch()
     {
-        log.Log("the shell that kills leased instances when the guard dies was killed; starting a new one");
+        log.Log("a helper shell was killed; starting a new one. The helper kills leased instances if the guard dies");
         deathWatch.Restart();
     }
 }

@@ -148,7 +148,7 @@ public static class GuardProcess
     public static string Release => typeof(GuardProcess).Assembly.GetName().Version?.ToString(3) ?? "";
 
     private static string Reason(FenceCause cause) =>
-        cause == FenceCause.Lease ? "its lease expired" : "it did not stop within its grace period";
+        cause == FenceCause.Lease ? "its lease expired" : "the process did not stop within its grace period";
 
     private static void Stop(PosixSignalContext signal, GuardLoop loop)
     {

@@ -96,7 +96,7 @@ internal sealed class OutputPipes : IDisposable
         return Sys.MakePipe(path, OwnerOnly) == 0
             ? Open(path, Sys.ReadWrite | Sys.NonBlocking)
             : throw new GuardException(
-                $"The pipe {path} could not be created: {Sys.LastError()}. Check the free space and free inodes there."
+                $"The pipe {path} could not be created: {Sys.LastError()}. Check the free space and free inodes on that disk."
             );
     }
 

@@ -31,7 +31,7 @@ internal sealed class RunFile
         {
             File.Delete(path);
             throw new GuardException(
-                $"The start cannot be recorded in {path}: {failure.Message} Free some space there.",
+                $"The start cannot be recorded in {path}: {failure.Message} Free space on that disk.",
                 failure
             );
         }

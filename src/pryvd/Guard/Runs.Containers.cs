@@ -124,7 +124,7 @@ internal sealed partial class Runs
             { IsContainer: true, IsAlive: true, Process: { } process, Supervisor: { } supervisor } when !process.WaitForExit(0) =>
                 supervisor.Container,
             { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException(
-                "its program has exited, and the container engine has not reported the exit status yet."
+                "the container's program has exited, and the container engine has not reported the exit status yet."
             ),
             _ => throw new GuardException($"{key} is not running in a container."),
         };

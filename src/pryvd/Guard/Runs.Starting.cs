@@ -48,7 +48,8 @@ internal sealed partial class Runs
         if (Alive.Count() >= MaxAlive || _runs.Count >= MaxRetained)
         {
             throw new GuardException(
-                $"{Alive.Count()} processes are running and {_runs.Count} are tracked, but the limits per node are {MaxAlive} and {MaxRetained}. Remove the records of exited processes."
+                $"{Alive.Count()} processes are running and {_runs.Count} are tracked, but a node allows at most "
+                    + $"{MaxAlive} running and {MaxRetained} tracked processes. Remove the records of exited processes."
             );
         }
 

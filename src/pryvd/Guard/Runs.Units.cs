@@ -185,7 +185,7 @@ internal sealed partial class Runs
             }
             catch (GuardException silence)
             {
-                log.Log($"{run.Key}: only its main process is signalled to stop: {silence.Message}");
+                log.Log($"{run.Key}: the stop signal is sent to the main process only: {silence.Message}");
                 Inbox.Post(() => SignalMainProcess(run, signal));
             }
         });

@@ -110,7 +110,8 @@ internal static class Spawner
     private static SafeFileHandle Find(string path, ulong inode) =>
         CallerFile.Find(path, inode)
         ?? throw new GuardException(
-            $"{path} is no longer the file that the request referred to, so the command is not started: the client disconnected."
+            $"{path} is no longer the file that the request referred to, because the client disconnected. The command "
+                + "is not started."
         );
 
     private static int OpenFor(SystemUser? user, string path, ulong inode)

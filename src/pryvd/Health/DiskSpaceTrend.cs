@@ -91,7 +91,7 @@ public sealed record DiskSpaceTrend
 
     private string RemainingText =>
         Space.Files > 0 && Space.FreeFiles < Space.Files / 20
-            ? $"{Space.FreeFiles} more files can be created on it"
+            ? $"{Space.FreeFiles} more files can be created on the disk"
             : $"{Quantities.FormatApproximateSize(Space.FreeBytes)} of {Quantities.FormatApproximateSize(Space.Bytes)} are free";
 
     private NodeConditionKind Classify(NodeConditionKind before)

@@ -136,7 +136,9 @@ public static class FailureDetector
         }
 
         return AreMany(unresponsive.Count, watched)
-            ? $"{unresponsive.Count} of {watched} nodes stopped reporting at once, so this leader suspects its own network and marks no node as dead until they report again; check the network of node {self}, or put nodes that are off into maintenance"
+            ? $"{unresponsive.Count} of {watched} nodes stopped reporting at once, so this leader suspects its own "
+                + $"network. It marks no node as dead until they report again. Check the network of node {self}, or put nodes "
+                + "that are off into maintenance"
             : null;
     }
 

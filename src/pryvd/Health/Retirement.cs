@@ -52,7 +52,7 @@ public static class Retirement
 
         if (votes)
         {
-            return "it is a voter, and no other node has replaced it. Add a node, or decommission the dead node";
+            return "the node is a voter, and no other node has replaced it. Add a node, or decommission the dead node";
         }
 
         var homes = state
@@ -72,6 +72,8 @@ public static class Retirement
             .ToList();
         return homes.Count == 0
             ? null
-            : $"it has the data of {string.Join(", ", homes.Take(10))}{(homes.Count > 10 ? $" and {homes.Count - 10} more" : "")}. Decommission it if that data is not needed";
+            : "the node has the data of "
+                + $"{string.Join(", ", homes.Take(10))}{(homes.Count > 10 ? $" and {homes.Count - 10} more" : "")}. "
+                + "Decommission the node if that data is not needed";
     }
 }

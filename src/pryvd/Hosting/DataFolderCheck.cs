@@ -31,7 +31,8 @@ internal static class DataFolderCheck
     {
         if (stat.Owner != user)
         {
-            return $"The data folder {folder} belongs to user {stat.Owner}, and this daemon runs as user {user}. If it holds this node's data: chown -R {user} {folder}";
+            return $"The data folder {folder} belongs to user {stat.Owner}, and this daemon runs as user {user}. If the folder "
+                + $"contains this node's data, run: chown -R {user} {folder}";
         }
 
         return (stat.Mode & OthersReadWrite) == 0

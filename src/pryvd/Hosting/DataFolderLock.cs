@@ -25,7 +25,8 @@ public sealed class DataFolderLock : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartupException(
-                $"The data folder {dataFolder} cannot be locked: {e.Message} {FileSystem.WhyNotWritable(dataFolder) ?? "Does it exist, and may this user write to it?"}",
+                $"The data folder {dataFolder} cannot be locked: {e.Message} "
+                    + $"{FileSystem.WhyNotWritable(dataFolder) ?? "Check that the folder exists and that this user can write to it."}",
                 e
             );
         }

@@ -33,8 +33,9 @@ internal static class DataVersion
         if (format > Format)
         {
             throw new StartupException(
-                $"{folder} was last used by pryvd {last} and has data format {format}; this is pryvd {release}, which supports formats up to {Format}. Nothing was changed. "
-                    + $"Install pryvd {last} or a newer one. To go back to {release} instead, where the other nodes run it: {ResyncAdvice.HowTo(folder)}"
+                $"{folder} was last used by pryvd {last} and has data format {format}; this is pryvd {release}, which "
+                    + $"supports formats up to {Format}. Nothing was changed. Install pryvd {last} or a newer one. "
+                    + $"To go back to {release} instead, if the other nodes run that version: {ResyncAdvice.HowTo(folder)}"
             );
         }
 
@@ -53,7 +54,7 @@ internal static class DataVersion
         try
         {
             var json = JsonNode.Parse(File.ReadAllBytes(path));
-            return ((int)json!["format"]!, (string?)json["program"] ?? throw new FormatException("it names no program."));
+            return ((int)json!["format"]!, (string?)json["program"] ?? throw new FormatException("the file does not name a pryvd version."));
         }
         catch (Exception damage)
             when (damage is JsonException or NullReferenceException or InvalidOperationException or FormatException)

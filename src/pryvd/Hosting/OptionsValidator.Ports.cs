@@ -18,13 +18,16 @@ internal sealed partial class OptionsValidator
             var fallback = new IPEndPoint(IPAddress.Loopback, DaemonOptions.DefaultHttpPort);
             Report(
                 One("http")!,
-                $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': without authentication it serves this machine only, for example on {fallback}. From elsewhere: ssh -L {fallback.Port}:{fallback} NODE."
+                $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': without "
+                    + $"authentication the daemon serves only this machine, for example on {fallback}. For access from "
+                    + $"another machine, use: ssh -L {fallback.Port}:{fallback} NODE."
             );
         }
 
         if (!isSecured && (One("http_certificate") ?? One("http_token_file")) is { } half)
         {
-            Report(half, "'http_certificate' and 'http_token_file' must be set together: a token is not secret without TLS.");
+            Report(half, "'http_certificate' and 'http_token_file' must be set together: without TLS the token would be sent "
+                + "unencrypted.");
         }
 
         return endPoint;

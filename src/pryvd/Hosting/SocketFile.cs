@@ -91,7 +91,7 @@ public sealed class SocketFile : IDisposable
         if (FileStat.FromPath(path) is { IsSocket: false })
         {
             throw new StartupException(
-                $"{path} exists and is not a socket, so it is left alone. Move it away, or set another --socket."
+                $"{path} exists and is not a socket, so it was not replaced. Move it away, or set another --socket."
             );
         }
     }

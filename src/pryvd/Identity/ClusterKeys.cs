@@ -45,7 +45,7 @@ public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         {
             throw new SealException(
                 SealFault.Unknown,
-                "The wrapped keys were decrypted, but this build cannot read their format.",
+                "The cluster's keys were decrypted, but this build cannot read their format.",
                 e
             );
         }

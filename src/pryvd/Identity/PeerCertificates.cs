@@ -63,7 +63,7 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
                 PeerVerdict.WrongNode,
                 certificate,
                 name,
-                $"names node {name.NodeId} where {expectedNode} was expected; the address now belongs to another node"
+                $"is for node {name.NodeId}, but {expectedNode} was expected; the address now belongs to another node"
             ),
             _ => null,
         };

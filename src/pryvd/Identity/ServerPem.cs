@@ -25,7 +25,7 @@ public static class ServerPem
             chain.ImportFromPem(pem);
             if (chain.Count == 0)
             {
-                return "it contains no certificate";
+                return "the file contains no certificate";
             }
 
             return chain.Count == pem.AsSpan().Count("-----BEGIN CERTIFICATE-----")
@@ -46,7 +46,7 @@ public static class ServerPem
     {
         if (!pem.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
-            return "it contains no private key";
+            return "the file contains no private key";
         }
 
         if (pem.Contains("ENCRYPTED ", StringComparison.Ordinal) || pem.Contains(",ENCRYPTED", StringComparison.Ordinal))

@@ -168,9 +168,9 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     {
         var cause = request switch
         {
-            { Candidate: true } => "a candidate was needed",
-            { DiskMs: > 0 } => "its disk is an older copy",
-            _ => "its log was lost",
+            { Candidate: true } => "another Raft member was needed",
+            { DiskMs: > 0 } => "the node's disk is an older copy",
+            _ => "the node's log was lost",
         };
         var envelope = RequestIds.Envelope("", actor, cause);
         envelope.RejoinNode = new RejoinNode

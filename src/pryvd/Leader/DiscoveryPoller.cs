@@ -48,7 +48,7 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
         )
         {
             _polls[name] = TryAsync(name, () =>
-                ProposeAsync("it is no longer a source", envelope =>
+                ProposeAsync("the discovery source was removed", envelope =>
                     envelope.RecordSource = new RecordSource { Name = name, Removed = true }
                 )
             );

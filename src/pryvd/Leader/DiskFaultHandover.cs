@@ -31,7 +31,7 @@ internal sealed class DiskFaultHandover(NodeHost host, MemberSession session)
 
         _triedAt = Stopwatch.GetTimestamp();
         host.Logger.LogWarning(
-            "{Heir} was asked to take over leadership from this node: {Trouble}",
+            "This node asked {Heir} to take over leadership: {Trouble}",
             successor.Name,
             condition.Text
         );

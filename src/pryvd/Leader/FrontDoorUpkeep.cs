@@ -130,7 +130,7 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
         }
 
         await ProposeAsync(
-            isChanged ? "the host names or the HTTPS settings may have changed" : "a host name does not lead to the proxies yet",
+            isChanged ? "the host names or the HTTPS settings may have changed" : "a host name does not reach the proxies yet",
             envelope => envelope.ChangeComponent = new ChangeComponent { Name = FrontDoorFile.Certificates, RestartAll = true }
         );
         _checkedInputs = inputs;

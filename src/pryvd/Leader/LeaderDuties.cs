@@ -139,7 +139,9 @@ internal sealed class LeaderDuties(
         if (!wasApart && session.Time.IsSkewed)
         {
             host.Logger.LogWarning(
-                "The nodes' clocks differ by days from the cluster time, {Time:u}; this node's clock shows {Clock:u}. The cluster ignores the difference for an hour, in case the clocks are wrong. Check the nodes' time servers",
+                "The nodes' clocks differ by days from the cluster time, {Time:u}; this node's clock shows {Clock:u}. "
+                    + "The cluster ignores the difference for an hour, in case the nodes' clocks are wrong. Check the nodes' "
+                    + "time servers",
                 session.Time.Now,
                 host.Clock.GetUtcNow()
             );
@@ -429,7 +431,7 @@ internal sealed class LeaderDuties(
             var deleted in state.Running.Deleted.Values.Where(item => item.ExpiresMs > 0 && item.ExpiresMs <= session.Time.NowMs)
         )
         {
-            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent
+            await ProposeAsync("the retention period of the deleted component has expired", e => e.DeleteComponent = new DeleteComponent
                 {
                     Name = deleted.Name,
                     IfVersion = deleted.Version,

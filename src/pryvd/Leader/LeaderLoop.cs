@@ -161,7 +161,7 @@ public sealed partial class LeaderLoop(NodeId self)
         {
             Log(
                 warning: true,
-                $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; that time does not count toward any node's timeout"
+                $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; the stall does not count toward any timeout"
             );
             _view = _view.ExcludePause(now - _now);
         }

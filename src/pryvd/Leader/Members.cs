@@ -169,7 +169,7 @@ internal sealed class Members(NodeHost host)
         {
             // Decommission the node as well as removing its Raft member. Otherwise the node would remain in the ready state
             // without being a member.
-            return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor);
+            return await DismissAsync(node.Name, "decommissioned", "the node's member was removed", actor);
         }
 
         RequireOtherVoter(session, member.Id);
@@ -199,7 +199,8 @@ internal sealed class Members(NodeHost host)
         )
         {
             throw Errors.Conflict(
-                "This node is the only voter that can become leader, so the cluster cannot run without it. Add nodes and wait until one becomes a voter, or dissolve the cluster with 'pryvd leave --force' on that node."
+                "This node is the only voter that can become leader, so the cluster cannot run without it. Add nodes "
+                    + "and wait until one becomes a voter, or dissolve the cluster with 'pryvd leave --force' on the voter."
             );
         }
     }

@@ -25,7 +25,7 @@ internal static class DataReports
     {
         calls.Register<RecordOldDisk, WriteReply>(OldDiskMethod, (command, actor, _) =>
         {
-            var envelope = RequestIds.Envelope("", actor, "a standby is newer than its disk");
+            var envelope = RequestIds.Envelope("", actor, "a standby has newer data than the node's disk");
             envelope.RecordOldDisk = command;
             return ProposeAsync(host.RequireSession(), envelope, new NodeId(command.NodeId), actor);
         });

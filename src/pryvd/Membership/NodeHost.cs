@@ -285,7 +285,7 @@ public sealed class NodeHost : IAsyncDisposable
         {
             if (session.Ended.IsCompleted)
             {
-                Logger.LogDebug(failure, "A background task ended together with its session");
+                Logger.LogDebug(failure, "A background task ended when its cluster session closed");
             }
             else
             {

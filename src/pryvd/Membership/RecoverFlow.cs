@@ -117,7 +117,9 @@ internal static class RecoverFlow
         if (recoveryText.Length == 0)
         {
             throw Errors.Conflict(
-                "This node is not a voter and does not have the cluster's keys, so it could not admit other nodes. Recover on a surviving voter, or pass the recovery key that init wrote with --recovery-key FILE."
+                "This node is not a voter and does not have the cluster's keys, which it would need to admit other "
+                    + "nodes. Recover on a surviving voter, or pass the recovery key that init wrote with --recovery-key "
+                    + "FILE."
             );
         }
 
@@ -148,9 +150,11 @@ internal static class RecoverFlow
             LastTerm = status.Last.Term.Value,
             CommitIndex = status.Commit.Value,
             Message =
-                $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index {status.Last.Index}. "
-                + $"The last known commit index is {status.Commit}; {status.Last.Index - status.Commit} later entries would become committed, and entries stored only on other members would be lost. "
-                + "Recover only if a majority of the voters is permanently lost. Use the surviving node whose last entry has the highest term, and among those the highest index.",
+                $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index "
+                    + $"{status.Last.Index}. The last known commit index is {status.Commit}, so "
+                    + $"{status.Last.Index - status.Commit} later entries would become committed. Entries stored only on "
+                    + "other members would be lost. Recover only if a majority of the voters is permanently lost. Use the "
+                    + "surviving node whose last entry has the highest term, and among those the highest index.",
         };
         reply.LostMembers.AddRange(lost.Select(m => session.NameOf(m.Id)));
         return reply;

@@ -41,7 +41,8 @@ internal static class RejoinFlow
         if (peers.Count == 0)
         {
             throw new SessionException(
-                $"the log in {host.Folder.LogPath} is missing, and no peers are known to fetch it from. Restore a snapshot with 'pryvd snapshot restore', or join with a new token."
+                $"the log in {host.Folder.LogPath} is missing, and this node knows no peers from which to fetch it. "
+                    + "Restore a snapshot with 'pryvd snapshot restore', or join with a new token."
             );
         }
 
@@ -111,7 +112,10 @@ internal static class RejoinFlow
             {
                 hasWarned = true;
                 host.SetError(
-                    $"{host.Error} No leader has answered for a minute, and only a leader can readmit this node. Start any other nodes that are down. If none are down, or most voters are permanently lost, run 'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's data, and this node rejoins automatically."
+                    $"{host.Error} No leader has answered for a minute, and only a leader can readmit this node. Start "
+                        + "any other nodes that are down. If no node is down, or most voters are permanently lost, run "
+                        + "'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's "
+                        + "data, and this node rejoins automatically."
                 );
                 host.Logger.LogWarning("{Problem}", host.Error);
             }

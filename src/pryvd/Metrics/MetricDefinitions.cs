@@ -54,7 +54,8 @@ internal static class MetricDefinitions
         ),
         Durations(
             "pryvd_raft_write_seconds",
-            "Write latency on the leader, from arrival to result. The quantiles of all Raft metrics cover the last 512 samples and need at least 100.",
+            "Write latency on the leader, from arrival to result. The quantiles of all Raft metrics cover the last 512 "
+                + "samples and appear after 100 samples.",
             s => s.Leads ? s.Runner.WriteSamples : null
         ),
         Durations(
@@ -79,7 +80,8 @@ internal static class MetricDefinitions
         Gauge("pryvd_disk_size_bytes", "Size of the disk of the data folder.", s => new DriveInfo(s.Host.Folder.Path).TotalSize),
         Gauge(
             "pryvd_trouble",
-            "1 for the condition that impairs the node, 0 for the others: disk_filling, disk_full or disk_slow. pryvd status shows details.",
+            "Whether the node has the condition disk_filling, disk_full or disk_slow: 1 if it does, otherwise 0. pryvd "
+                + "status shows details.",
             ["trouble"],
             s =>
                 Enum.GetValues<NodeConditionKind>()
@@ -113,7 +115,8 @@ internal static class MetricDefinitions
         ),
         Counter(
             "pryvd_traffic_requests_total",
-            "Requests forwarded by proxies on the node, by route, answering instance and result: done, or failed (status 500 or higher).",
+            "Requests forwarded by proxies on the node, by route, instance and result. The result is done, or failed "
+                + "for status 500 or higher.",
             ["host", "instance", "result"],
             s =>
                 Traffic(s)
@@ -210,7 +213,7 @@ internal static class MetricDefinitions
                         alert.Command
                     ))
         ),
-        Gauge("pryvd_alert_start_time_seconds", "When each of these alerts began, in Unix time.", ["code", "subject"], s =>
+        Gauge("pryvd_alert_start_time_seconds", "When each active alert began, in Unix time.", ["code", "subject"], s =>
             WorstAlerts(s)
                 .Where(alert => alert.SinceMs > 0)
                 .Select(alert => new MetricSample(alert.SinceMs / 1_000d, alert.Code.Name, alert.Subject))

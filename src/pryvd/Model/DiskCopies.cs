@@ -50,7 +50,8 @@ public static class DiskCopies
     /// </summary>
     public static string? Advice(Node node) =>
         CloneAddressOf(node) is { } address
-            ? $"If that machine is permanently down, run 'systemctl restart pryvd' on its copy at {address} to let the copy take over. The data of instances will be as old as the copy."
+            ? $"If the original machine is permanently down, run 'systemctl restart pryvd' on its copy at {address} to "
+                + "let the copy take over. Instances then continue with the data from when the copy was made."
             : null;
 
     /// <summary>Removes the internal tags, leaving those shown to operators.</summary>

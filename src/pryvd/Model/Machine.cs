@@ -20,7 +20,7 @@ public sealed record Machine(string Name, string Address, TagSet Tags, long Miss
         }
 
         return Address.Length > MaxAddress || Address.Any(char.IsControl)
-            ? $"the address of machine {Name} is no address"
+            ? $"the address of machine {Name} is not a host name or an IP address"
             : Tags.Validate();
     }
 }

@@ -78,7 +78,7 @@ public static class SourceJson
 
         if (source.TryGetProperty("server", out _) && (presentKinds[0] != "dns" || !IsText(source, "server")))
         {
-            return "has 'server' for dns only: the IP of a name server, or IP:PORT";
+            return "may have 'server' only with 'dns', and it must be the IP of a name server, or IP:PORT";
         }
 
         return presentKinds[0] switch
@@ -102,7 +102,7 @@ public static class SourceJson
             && every is >= MinIntervalMs and <= MaxIntervalMs
         )
             ? null
-            : "needs a time from 1s to 7d as 'every', such as 30s or 5m";
+            : "needs a duration from 1s to 7d for 'every', such as 30s or 5m";
 
     private static string? ValidateRules(JsonElement source)
     {
@@ -130,7 +130,7 @@ public static class SourceJson
 
         if (RuleKeys.Take(3).FirstOrDefault(key => rule.TryGetProperty(key, out _) && !IsText(rule, key)) is { } empty)
         {
-            return $"needs a text as '{empty}' in a rule of 'commission'";
+            return $"needs a string as '{empty}' in a rule of 'commission'";
         }
 
         if (Text(rule, "group") is { Length: > 0 } group && !Names.IsName(group))
@@ -148,7 +148,7 @@ public static class SourceJson
             || tags.EnumerateObject().Any(tag => tag.Value.ValueKind != JsonValueKind.String)
         )
         {
-            return """needs texts as 'tags' in a rule of 'commission', such as {"disk": "ssd"}""";
+            return """needs strings as 'tags' in a rule of 'commission', such as {"disk": "ssd"}""";
         }
 
         return TagsOf(tags).Validate() is { } tagError ? "has a rule in 'commission' in which " + tagError : null;

@@ -60,7 +60,7 @@ internal static class SessionCheck
             }
 
             throw new RpcException(
-                new Status(StatusCode.Unavailable, $"This node is still in epoch {session.Epoch} and cannot continue.")
+                new Status(StatusCode.Unavailable, $"This node is still in the older epoch {session.Epoch} and cannot continue.")
             );
         }
     }

@@ -69,7 +69,7 @@ internal static class Buckets
         item with
         {
             Bucket = Bucket.Wait,
-            Reason = $"job {job.Id} ({job.Kind}) is working on it; 'pryvd job watch {job.Id}' shows the progress",
+            Reason = $"job {job.Id} ({job.Kind}) is using the instance; 'pryvd job watch {job.Id}' shows the progress",
         };
 
     public static bool IsSurplus(Component component, InstanceId instance) => component.Deleting || !component.Spec.Has(instance);
@@ -109,7 +109,8 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}, and {assignment.Instance} is the primary: a job first switches over to another replica, as soon as one is healthy"
+                $"{reason}, and {assignment.Instance} is the primary. A job first switches over to another replica, as "
+                    + "soon as one is healthy"
             );
         }
 
@@ -130,7 +131,8 @@ internal static class Buckets
 
     private static string DescribeRemainingUsers(PlanInput input, InstanceId instance) =>
         input.State.UserCounts.TryGetValue(instance, out var users)
-            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is there will be unavailable until then, unless 'pryvd user move' moves them first"
+            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is in this instance will be unavailable "
+                + "until then, unless 'pryvd user move' moves them first"
             : "";
 
     private static ClassifiedInstance SurplusOnLostNode(
@@ -149,7 +151,8 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}; node {node} is dead and may still run it: it is removed when the node is back or decommissioned"
+                $"{reason}; node {node} is dead and may still run the instance, so the instance is removed when the "
+                    + "node is back or decommissioned"
             );
         }
 
@@ -177,7 +180,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Keep,
-                "it has run once and is not started again, whatever happens to its node"
+                "the instance has run once and is not started again, even if its node fails"
             );
         }
 
@@ -211,7 +214,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Lost,
-                $"its data on node {node.Name} is lost: {lost.Detail}"
+                $"the instance's data on node {node.Name} is lost: {lost.Detail}"
             )
             : ByNodeState(input, component, assignment, node);
     }
@@ -242,7 +245,8 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"node {node} was removed from the cluster, and {primary.Instance}, from which it would copy its data, is not running"
+                $"node {node} was removed from the cluster, and {primary.Instance}, from which this replica would copy "
+                    + "its data, is not running"
             );
         }
 
@@ -352,10 +356,12 @@ internal static class Buckets
                 $"the machine was shut down, and the standby on node {input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
                     + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby) =>
-                $"it fails over to its standby on node {input.NameOf(standbyNode)} once its node has been down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
+                $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
+                    + $"down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
             ({ } standbyNode, _) =>
-                $"its 'home' setting makes it wait until the node is back. 'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
-            _ => "its 'home' setting makes it wait until the node is back",
+                "the 'home' setting makes the instance wait until the node is back. "
+                    + $"'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
+            _ => "the 'home' setting makes the instance wait until the node is back",
         };
 
     /// <summary>
@@ -375,7 +381,8 @@ internal static class Buckets
             StandbyVerdict.Incomplete =>
                 $"node {standbyNode} has no complete standby, so the instance waits until its own node is back",
             StandbyVerdict.Replaced =>
-                $"its standby on node {standbyNode} predates the last replacement of its data. {failover} would restore that older data",
+                $"its standby on node {standbyNode} was made before the instance's data was last replaced. {failover} "
+                    + "would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>
                 $"its standby on node {standbyNode} is too old for an automatic failover. {failover} accepts the loss",
             _ => null,
@@ -391,7 +398,8 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Update,
-                $"it runs version {assignment.SpecVersion} of {component.Name}, and the desired version is {component.Version}"
+                $"the instance runs version {assignment.SpecVersion} of {component.Name}, and the desired version is "
+                    + $"{component.Version}"
             );
         }
 
@@ -455,7 +463,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} has definitely expired",
+                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} is known to have expired",
                 ByTime: true
             );
 }

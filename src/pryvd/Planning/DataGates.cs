@@ -46,8 +46,9 @@ internal static class DataGates
         {
             var isAbandoned = JobRules.OpenJobOn(builder.Input.State, item.Instance) is null;
             var reason = isAbandoned
-                ? $"its data was never copied; 'pryvd component delete {item.Component.Name} --purge' deletes the clone"
-                : "its data is being copied from the original";
+                ? $"the instance's data was never copied; 'pryvd component delete {item.Component.Name} --purge' deletes "
+                    + "the clone"
+                : "the instance's data is being copied from the original";
             builder.Wait(item, reason, isAbandoned);
             return false;
         }
@@ -79,7 +80,7 @@ internal static class DataGates
             error = $"job {job.Id} did not finish ({job.Message}) and is retried every 10 minutes";
         }
 
-        var reason = $"its data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
+        var reason = $"the instance's data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
         var advice =
             $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
             + $"'pryvd component rollback {item.Component.Name} --to {item.Component.Version}' continues with the newer data";
@@ -97,14 +98,14 @@ internal static class DataGates
             return null;
         }
 
-        const string reason = "its data must be copied before the update";
+        const string reason = "the instance's data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
             // If the running version has no standby but the new version needs one, do not wait. The standby is created from
             // scratch after the instance stops.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
-            return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";
+            return getsStandbyLater ? null : $"{reason}, and no other node has a standby of the instance yet";
         }
 
         var standby = input.StandbyOf(assignment);

@@ -15,7 +15,7 @@ public static class Destinations
     {
         if (input.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component)
         {
-            return Destination.None("its component no longer exists");
+            return Destination.None("the instance's component no longer exists");
         }
 
         var builder = new PlanBuilder(OpenForFailover(WithCordoned(input, assignment.Node), assignment, requested));
@@ -25,7 +25,7 @@ public static class Destinations
             requested is { } node
             && (
                 builder.Pool.Find(node) is not { } slot
-                    ? "it does not belong to the cluster"
+                    ? "the node does not belong to the cluster"
                     : Obstacle.Find(slot, spec, assignment.Instance, parallel: null)
             )
                 is { } obstacle
@@ -62,7 +62,8 @@ public static class Destinations
     private static string DescribeStaysIn(Assignment assignment, ComponentSpec spec) =>
         ReferenceEquals(spec, assignment.Spec)
             ? ""
-            : $". {assignment.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of 'stays_in'; --may-leave overrides that";
+            : $". {assignment.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of "
+                + "'stays_in'; --may-leave overrides this restriction";
 
     /// <summary>
     /// Returns the planner input for a failover, in which the standby node is treated as ready even if it is cordoned or

@@ -67,7 +67,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         {
             return new Placement(
                 null,
-                $"its data is on each of the nodes {string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one copy can be used; move homes/{instance} away on the others",
+                "the instance's data is on each of the nodes "
+                    + $"{string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one copy can be used; move "
+                    + $"homes/{instance} away on the other nodes",
                 true
             );
         }
@@ -104,8 +106,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         }
 
         var waits = standbyNode is null
-            ? $"its home was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
-            : $"its home is gone, and it needs a node other than {standbyNode.Node.Name} from which to fail over to its standby there";
+            ? $"the instance's home was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
+            : $"the instance's home is gone. Before it can fail over to its standby on {standbyNode.Node.Name}, it must "
+                + "be assigned to another node";
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
 
@@ -121,7 +124,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return $". {advice}";
         }
 
-        var goal = hasStandby ? "go on with its standby" : "start without the data";
+        var goal = hasStandby ? "continue from its standby" : "start without the data";
         var action = node.IsUnresponsive
             ? $"run 'pryvd node decommission {node.Name}'"
             : $"move homes/{instance} away on that node";

@@ -71,7 +71,7 @@ internal static class InSyncPlanner
         var isAvailable = IsAvailable(input, copy);
         if (isAvailable && copy.InSync && input.PositionOf(copy)?.Value < input.OldPositionOf(primary))
         {
-            builder.Sync(follower, DecisionAction.OutOfSync, $"it is more than half a minute behind {primary.Instance}", primary);
+            builder.Sync(follower, DecisionAction.OutOfSync, $"the replica is more than half a minute behind {primary.Instance}", primary);
             return;
         }
 
@@ -82,7 +82,7 @@ internal static class InSyncPlanner
 
         if (isAvailable && Succession.IsCaughtUp(input, primary, copy))
         {
-            builder.Sync(follower, DecisionAction.InSync, $"it has caught up with {primary.Instance}", primary);
+            builder.Sync(follower, DecisionAction.InSync, $"the replica has caught up with {primary.Instance}", primary);
         }
         else if (
             !isAvailable
@@ -96,7 +96,7 @@ internal static class InSyncPlanner
             builder.Sync(
                 follower,
                 DecisionAction.OutOfSync,
-                $"{outage.Why}, and {primary.Instance} continues without it",
+                $"{outage.Why}, and {primary.Instance} continues without this replica",
                 primary
             );
         }
@@ -128,7 +128,7 @@ internal static class InSyncPlanner
 
         if (input.Running.StatusOf(copy) is not { } status)
         {
-            return ("it is about to start", copy.Changed);
+            return ("the replica is about to start", copy.Changed);
         }
 
         if (status.State != InstanceState.Healthy)

@@ -76,7 +76,7 @@ internal static class MovePlanner
             return false;
         }
 
-        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: stopped here, to continue on another node");
+        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: stopped on this node, to continue on another node");
         return true;
     }
 }

@@ -24,29 +24,29 @@ internal static class NodeEligibility
 
         if (node.Role == NodeRole.Witness)
         {
-            return "a witness hosts nothing";
+            return "a witness runs no instances";
         }
 
         if (!node.Has(Duty.Worker))
         {
-            return "it is not a worker";
+            return "the node is not a worker";
         }
 
         if (input.View.Find(node.Id) is not { } view)
         {
-            return "it has not reported to this leader yet";
+            return "the node has not reported to this leader yet";
         }
 
         if (FailureDetector.LivenessOf(node.Id, input.View, input.Timing, input.Now) != Liveness.Alive)
         {
-            return "it has not reported for too long";
+            return "the node has not reported for too long";
         }
 
         return view switch
         {
             { MachineEnds: true } => "its machine is shutting down",
-            { Stopping: true } => "its daemon is being stopped",
-            { Score: <= 0 } => "it reports that it cannot accept more instances",
+            { Stopping: true } => "the node's daemon is being stopped",
+            { Score: <= 0 } => "the node reports that it cannot accept more instances",
             _ => null,
         };
     }

@@ -14,7 +14,7 @@ internal static class Obstacle
 
     public static string? FindInTags(NodeSlot slot, ComponentSpec spec) =>
         spec.Constraints.FirstOrDefault(constraint => !Tags.Meets(slot, constraint)) is { } missed
-            ? $"its tags do not meet '{Tags.Text(missed)}'"
+            ? $"the node's tags do not meet '{Tags.Text(missed)}'"
             : null;
 
     /// <param name="current">The resources that the instance already has on the node.</param>
@@ -27,7 +27,7 @@ internal static class Obstacle
 
         if (slot.HasOtherCopyOf(instance))
         {
-            return "it has another copy of the same instance";
+            return "the node has another replica of the same instance";
         }
 
         for (var i = 0; i < spec.Ports.Count; i++)
@@ -38,6 +38,6 @@ internal static class Obstacle
             }
         }
 
-        return slot.Starting >= parallel ? $"it is already starting {parallel} instances" : null;
+        return slot.Starting >= parallel ? $"the node is already starting {parallel} instances" : null;
     }
 }

@@ -42,8 +42,8 @@ public static class PlanExplainer
     {
         var spread =
             best.OnNode == 0
-                ? "no instance of its component is there"
-                : $"{best.OnNode} of its component {(best.OnNode == 1 ? "is" : "are")} there, and no node has fewer";
+                ? "the node has no other instance of the component"
+                : $"the node has {best.OnNode} of the component's instances, and no node has fewer";
         return $"node {best.Slot.Node.Name} fits best: {spread}, {Free(best.Slot)}";
     }
 

@@ -18,7 +18,7 @@ public static class PlanValidator
         {
             if (!seen.Add(decision.Instance))
             {
-                errors.Add($"{decision.Instance} is decided twice");
+                errors.Add($"{decision.Instance} has two decisions in one plan");
             }
 
             if (ValidateDecision(input, decision) is { } error)
@@ -98,12 +98,12 @@ public static class PlanValidator
             || component.Version != decision.ComponentVersion
         )
         {
-            return "its component has changed since the decision";
+            return "the instance's component has changed since the decision";
         }
 
         if ((assignment?.Changed ?? Pryv.Consensus.LogIndex.Zero) != decision.AssignmentChanged)
         {
-            return "its assignment has changed since the decision";
+            return "the instance's assignment has changed since the decision";
         }
 
         return decision.Reason.Length == 0
@@ -111,36 +111,36 @@ public static class PlanValidator
             : decision.Action switch
             {
                 DecisionAction.Place => ValidatePlace(input, decision, component, assignment),
-                _ when assignment is null => "it has no assignment",
+                _ when assignment is null => "the instance has no assignment",
                 DecisionAction.Remove
                     when component is { Deleting: false, Spec.OnEachNode: false } && component.Spec.Has(decision.Instance) =>
                     "it is wanted",
                 DecisionAction.Remove => ValidateReassignment(input, component, assignment),
-                DecisionAction.Stop => assignment.Wanted ? null : "it is already stopped",
-                DecisionAction.Start when assignment.Rollback.BlocksStart => "its data must be snapshotted or rolled back first",
-                DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "its data must be rolled back first",
+                DecisionAction.Stop => assignment.Wanted ? null : "the instance is already stopped",
+                DecisionAction.Start when assignment.Rollback.BlocksStart => "the instance's data must be snapshotted or rolled back first",
+                DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "the instance's data must be rolled back first",
                 DecisionAction.CopyKept => assignment.Wanted || assignment.Rollback.DataVersion == 0
-                    ? "it is not waiting for a pre-update snapshot"
+                    ? "the instance is not waiting for a pre-update snapshot"
                     : null,
                 DecisionAction.Start => assignment.Wanted || component.Stopped || component.Deleting
-                    ? "it is already running, or should not run"
+                    ? "the instance is already running, or should not run"
                     : null,
-                DecisionAction.Restart or DecisionAction.Ports => assignment.Wanted ? null : "it does not run",
+                DecisionAction.Restart or DecisionAction.Ports => assignment.Wanted ? null : "the instance is not running",
                 DecisionAction.Promote => ValidatePromote(input, decision, component, assignment),
                 DecisionAction.InSync or DecisionAction.OutOfSync => assignment.Role != InstanceRole.Follower
                 || assignment.InSync == (decision.Action == DecisionAction.InSync)
-                    ? "it is not a follower, or its sync state is already recorded"
+                    ? "the instance is not a follower, or its sync state is already recorded"
                     : null,
-                DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "it is not a primary",
+                DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "the instance is not a primary",
                 DecisionAction.Standby when decision.Node == assignment.History.PreviousStandby => null,
                 DecisionAction.Standby => ValidateStandby(input, decision, assignment),
                 DecisionAction.StandbyReady => input.StandbyOf(assignment) is { IsComplete: true }
                     ? null
-                    : "its standby is not complete",
+                    : "the instance's standby is not complete",
                 DecisionAction.Verify => assignment.RunVersion != component.RunVersion || component.Spec.Update?.Verify is null
-                    ? "there is nothing to verify on it"
+                    ? "the instance has no version to verify"
                     : null,
-                _ => assignment.SpecVersion == component.Version ? "it already has that version" : null,
+                _ => assignment.SpecVersion == component.Version ? "the instance already has that version" : null,
             };
     }
 
@@ -148,7 +148,7 @@ public static class PlanValidator
     {
         if (component.Stopped || component.Deleting || !component.Spec.Has(decision.Instance))
         {
-            return "it should not run";
+            return "the instance should not run";
         }
 
         if (
@@ -158,12 +158,12 @@ public static class PlanValidator
             || !node.Has(Duty.Worker)
         )
         {
-            return "its node is not ready, is cordoned, is not a worker, or has changed since the decision";
+            return "the instance's node is not ready, is cordoned, is not a worker, or has changed since the decision";
         }
 
         if (input.View.Find(node.Id) is null || input.View.SilenceOf(node.Id, input.Now) >= input.Timing.Dead)
         {
-            return "its node is unresponsive";
+            return "the instance's node is unresponsive";
         }
 
         if (
@@ -188,7 +188,7 @@ public static class PlanValidator
             return null;
         }
 
-        return assignment.Node == decision.Node ? "it is already there" : ValidateReassignment(input, component, assignment);
+        return assignment.Node == decision.Node ? "the standby is already on that node" : ValidateReassignment(input, component, assignment);
     }
 
     /// <summary>
@@ -204,7 +204,7 @@ public static class PlanValidator
 
         if (decision.Node == assignment.Standby)
         {
-            return "it is there already";
+            return "the standby is on that node already";
         }
 
         if (assignment.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, assignment))
@@ -217,7 +217,7 @@ public static class PlanValidator
             && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false }
         )
         {
-            return "its node is not ready";
+            return "the instance's node is not ready";
         }
 
         return null;
@@ -235,12 +235,12 @@ public static class PlanValidator
             component is { Stopped: false, Deleting: false } && assignment is { Role: InstanceRole.Follower, Wanted: true };
         if (!isRunning)
         {
-            return "it is not a follower, or should not run";
+            return "the instance is not a follower, or should not run";
         }
 
         if (primary != decision.Primary)
         {
-            return "its primary has changed since the decision";
+            return "the instance's primary has changed since the decision";
         }
 
         if (primary is not null && ValidateStopped(input, primary) is { } error)
@@ -257,7 +257,7 @@ public static class PlanValidator
             )
         )
         {
-            return "another copy may have newer data";
+            return "another replica may have newer data";
         }
 
         var isBehind = copies.Exists(copy =>
@@ -282,7 +282,7 @@ public static class PlanValidator
         return ValidateStopped(input, assignment)
             ?? (
                 assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy
-                    ? "its data is on its current node"
+                    ? "the instance's data is on its current node"
                     : null
             );
     }
@@ -297,7 +297,7 @@ public static class PlanValidator
         var mayRun = isRemoved || node!.State == NodeState.Dead ? !isRemoved && !assignment.IsLeased : assignment.Wanted;
         if (assignment.Spec.Exclusive && mayRun && !(assignment.Role == InstanceRole.Follower && node!.State == NodeState.Dead))
         {
-            return "it may still be running on its current node";
+            return "the instance may still be running on its current node";
         }
 
         if (
@@ -310,7 +310,7 @@ public static class PlanValidator
             )
         )
         {
-            return "its lease may still be valid";
+            return "the instance's lease may still be valid";
         }
 
         return null;

@@ -50,7 +50,7 @@ internal static class PrimaryFailover
             // A primary that has stopped but not failed is restarted instead of being replaced.
             return primary.Bucket == Bucket.Start
                 ? []
-                : [primary with { Reason = $"{primary.Reason}; no other copy is healthy, so none takes over" }];
+                : [primary with { Reason = $"{primary.Reason}; no other replica is healthy, so none takes over" }];
         }
 
         var withPositionHook = healthy.FindAll(item => item.Assignment!.Spec.Hooks.ContainsKey(HookNames.Position));
@@ -63,7 +63,7 @@ internal static class PrimaryFailover
                     ? primary with
                     {
                         Bucket = Bucket.Stop,
-                        Reason = $"{reason}: it is stopped, and another copy takes over",
+                        Reason = $"{reason}: the primary is stopped, and another replica takes over",
                     }
                     : primary with
                     {
@@ -79,7 +79,7 @@ internal static class PrimaryFailover
         }
 
         return withPositionHook.Count == 0
-            ? TakeOver(input, primary with { Bucket = Bucket.Wait }, healthy[0], reason, "it is the first healthy replica")
+            ? TakeOver(input, primary with { Bucket = Bucket.Wait }, healthy[0], reason, "this is the first healthy replica")
             : Choose(input, primary, withPositionHook, reason, obstacle);
     }
 
@@ -176,7 +176,7 @@ internal static class PrimaryFailover
             last > position
                 ? string.Create(
                     CultureInfo.InvariantCulture,
-                    $", and {primary.Instance} was at {last} in its last report, so the writes in between are lost"
+                    $", and {primary.Instance} was at position {last} in its last report, so the writes in between are lost"
                 )
                 : "";
         return string.Create(CultureInfo.InvariantCulture, $"it is the most up-to-date copy, at position {position}{lost}");
@@ -199,14 +199,14 @@ internal static class PrimaryFailover
 
         if (primary is { Bucket: Bucket.Start or Bucket.Wait } && !assignment.Wanted)
         {
-            return IsRollingBack(input, assignment) ? null : $"it is stopped on node {node.Name}";
+            return IsRollingBack(input, assignment) ? null : $"the primary is stopped on node {node.Name}";
         }
 
         return input.Running.StatusOf(assignment)?.State switch
         {
-            InstanceState.DataLost => $"its data on node {node.Name} is lost",
+            InstanceState.DataLost => $"the primary's data on node {node.Name} is lost",
             InstanceState.CrashLoop when primary.Component.Update.Stage == UpdateStage.None && primary.Bucket == Bucket.Keep =>
-                $"it is in a crash loop on node {node.Name}",
+                $"the primary is in a crash loop on node {node.Name}",
             _ => null,
         };
     }

@@ -24,8 +24,8 @@ internal static class ReleaseGate
             );
         return releasing is null
             ? null
-            : $"the '{HookNames.Release}' hook of version {releasing.SpecVersion} is still running on {releasing.Instance}, "
-                + $"and is not interrupted unless you run 'pryvd component stop {component.Name}'";
+            : $"the '{HookNames.Release}' hook of version {releasing.SpecVersion} is still running on "
+                + $"{releasing.Instance}. The hook is not interrupted unless you run 'pryvd component stop {component.Name}'";
     }
 
     /// <summary>
@@ -45,7 +45,7 @@ internal static class ReleaseGate
         );
         return first is null || first.Name == component.Name
             ? null
-            : $"{first.Name} was applied with it, and the release of {first.Name} must succeed first";
+            : $"{first.Name} was applied together with this component, and the release of {first.Name} must succeed first";
     }
 
     /// <summary>

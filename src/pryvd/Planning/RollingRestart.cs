@@ -64,7 +64,7 @@ internal static class RollingRestart
         return
             builder.Input.Running.IsHealthyAndCurrent(assignment)
             && builder.Input.Running.StatusOf(assignment)?.Reason == StatusReason.RestartAwaited
-            ? "its configuration has changed"
+            ? "the instance's configuration has changed"
             : "";
     }
 
@@ -86,7 +86,7 @@ internal static class RollingRestart
 
         if (instances[0].Component is { Update.IsPaused: true } component)
         {
-            return ($"it is paused; 'pryvd component resume {component.Name}' continues", false);
+            return ($"the component is paused; 'pryvd component resume {component.Name}' continues", false);
         }
 
         foreach (

@@ -83,7 +83,7 @@ internal static class RollingUpdate
             {
                 ByTime = true,
             },
-            $"{item.Reason}; first another copy takes over from {primary.Instance}, which is no longer needed"
+            $"{item.Reason}; first another replica takes over from {primary.Instance}, which is no longer needed"
         );
         return true;
     }
@@ -215,7 +215,7 @@ internal static class RollingUpdate
         // Reassign the ports, because the new spec may add or remove the spare ports that start-first updates use.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
-            var reason = $"{item.Reason}, which runs the same process: it is not restarted";
+            var reason = $"{item.Reason}, which runs the same process, so the instance is not restarted";
             builder.Decide(item, DecisionAction.Update, reason, ports);
         }
 
@@ -240,7 +240,7 @@ internal static class RollingUpdate
             builder.Decide(
                 item,
                 DecisionAction.Stop,
-                $"{item.Reason}, which needs a lease: it is restarted once, because its current process has no lease"
+                $"{item.Reason}, which needs a lease. The instance is restarted once, because its current process has no lease"
             );
             return true;
         }
@@ -323,10 +323,10 @@ internal static class RollingUpdate
         // Until 0.6: the code below is needed only for clusters in which some nodes still run version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
-            const string copying = "first a copy of its data is made for a possible rollback";
+            const string copying = "the instance's data is first copied for a possible rollback";
             if (assignment.Standby is null)
             {
-                return $"{copying}; no other node has a standby of it yet";
+                return $"{copying}; no other node has a standby of the instance yet";
             }
 
             return copy is { Error.Length: > 0 } ? $"{copying}: {copy.Error}" : copying;
@@ -338,8 +338,10 @@ internal static class RollingUpdate
         }
 
         return DataRollbackScheduler.LastFailedJob(builder.Input.State, item.Component, assignment) is { } job
-            ? $"its data from before the update is restored first, which job {job.Id} could not do ({job.Message}); the restore is retried every 10 minutes, and 'pryvd component rollback {item.Component.Name}' rolls back without the data"
-            : "its data from before the update is restored first";
+            ? $"the instance's data from before the update must be restored first, and job {job.Id} failed to do that "
+                + $"({job.Message}). The restore is retried every 10 minutes; "
+                + $"'pryvd component rollback {item.Component.Name}' rolls back without the data"
+            : "the instance's data from before the update is restored first";
     }
 
     private static void Change(NodeSlot slot, Action<NodeSlot> change)

@@ -17,7 +17,7 @@ internal static class ScheduledRuns
         if (assignment.Wanted && assignment.Spec.Schedule is not null)
         {
             return RunOnce.IsDone(assignment, status) || RunOnce.HasFailedPermanently(assignment, status)
-                ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Stop, "its run has finished")
+                ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Stop, "the instance's run has finished")
                 : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
         }
 
@@ -28,7 +28,8 @@ internal static class ScheduledRuns
                 component,
                 assignment,
                 Bucket.Update,
-                $"it runs version {assignment.SpecVersion} of {component.Name}, and the desired version is {component.Version}"
+                $"the instance runs version {assignment.SpecVersion} of {component.Name}, and the desired version is "
+                    + $"{component.Version}"
             );
         }
 
@@ -39,7 +40,7 @@ internal static class ScheduledRuns
                 component,
                 assignment,
                 Bucket.Start,
-                $"it is due ({schedule.At}, {schedule.Zone})"
+                $"the scheduled run is due ({schedule.At}, {schedule.Zone})"
             )
             : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason)
             {

@@ -39,7 +39,7 @@ internal static class StandbyPlanner
         {
             if (Standbys.IntervalMs(input.State.Settings, item.Assignment!.Spec) == 0)
             {
-                builder.AssignStandby(item, null, "it no longer needs a standby");
+                builder.AssignStandby(item, null, "the instance no longer needs a standby");
             }
             else if (Best(builder, item.Assignment, standbyCounts) is { } slot)
             {
@@ -84,7 +84,7 @@ internal static class StandbyPlanner
             builder.AssignStandby(
                 item,
                 previous,
-                $"its home is unavailable, and only node {previous.Node.Name} has a complete standby"
+                $"the instance's home is unavailable, and only node {previous.Node.Name} has a complete standby"
             );
             return;
         }
@@ -108,15 +108,15 @@ internal static class StandbyPlanner
 
         if (!assignment.HomeMade)
         {
-            return "it gets a standby when its data folder has been created";
+            return "the instance gets a standby when its data folder has been created";
         }
 
         if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is { } behind)
         {
-            return $"it gets a standby when node {behind.Name} has a newer version";
+            return $"the instance gets a standby when node {behind.Name} has a newer version";
         }
 
-        return Best(builder, assignment, []) is null ? "no other node can keep a standby of it" : "it will get a standby shortly";
+        return Best(builder, assignment, []) is null ? "no other node can store a standby of the instance" : "the instance will get a standby shortly";
     }
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
@@ -138,8 +138,9 @@ internal static class StandbyPlanner
 
     private static string ChangeReason(PlanInput input, Assignment assignment) =>
         assignment.Standby is { } standbyNode
-            ? $"its standby leaves node {input.NameOf(standbyNode)}, which {WhyUnsuitable(input, assignment, standbyNode)}"
-            : "it needs a standby";
+            ? $"the standby moves away from node {input.NameOf(standbyNode)}, which "
+                + $"{WhyUnsuitable(input, assignment, standbyNode)}"
+            : "the instance needs a standby";
 
     /// <summary>Returns the reason why a node can no longer hold the standby, or null if it can.</summary>
     private static string? WhyUnsuitable(PlanInput input, Assignment assignment, NodeId standbyNode) =>

@@ -95,7 +95,8 @@ public static class Succession
             ];
         if (missing.Count > 0)
         {
-            return $"waiting for {string.Join(" and ", missing.Select(copy => DescribeReplica(input, copy)))}, because they may have writes that {best.Instance} lacks{DescribeRemedy(input, primary, best, "without them")}";
+            return $"waiting for {string.Join(" and ", missing.Select(copy => DescribeReplica(input, copy)))}, which may have "
+                + $"writes that {best.Instance} lacks{DescribeRemedy(input, primary, best, "without them")}";
         }
 
         return Successors(input, primary, withPositionHook).Count > 0
@@ -148,7 +149,7 @@ public static class Succession
 
     private static string DescribeLag(PlanInput input, Assignment copy) =>
         copy.SyncMs == 0
-            ? "never had all of its data"
+            ? "never had a complete copy of the data"
             : $"lacks the writes of the last {Age.Format(input.TimeMs - input.State.PastMs(copy.SyncMs))}";
 
     private static string DescribeRemedy(PlanInput input, Assignment primary, ClassifiedInstance best, string how) =>

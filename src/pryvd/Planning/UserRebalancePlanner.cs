@@ -61,7 +61,7 @@ internal static class UserRebalancePlanner
                 null,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{reason}; no other node with {assignment.Instance.Component} has {GoodScore} or more"
+                    $"{reason}; no other node with {assignment.Instance.Component} has a score of {GoodScore} or more"
                 )
             )
             : new UserRebalance(

@@ -91,9 +91,10 @@ internal static class StartCheck
         {
             var peerAddress = otherAddresses[Array.IndexOf(answers, other)];
             throw new SessionException(
-                $"this machine is a copy of node {context.Identity.Cluster.NodeName}, which runs at {peerAddress}. Nothing is started here, and the disk stays as it is. "
-                    + "To turn this machine into a new node, run 'pryvd leave --force' here, give it another host name, and join with a new token. "
-                    + "To replace the other machine instead, shut it down permanently, and then restart pryvd here."
+                $"this machine is a copy of node {context.Identity.Cluster.NodeName}, which runs at {peerAddress}. "
+                    + "Nothing is started on this machine, and its disk is not changed. To turn this machine into a new "
+                    + "node, run 'pryvd leave --force' here, give it another host name, and join with a new token. To "
+                    + "replace the other machine instead, shut it down permanently, and then restart pryvd here."
             )
             {
                 RunsAt = peerAddress,

@@ -65,7 +65,7 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
         _parent = null;
     }
 
-    private static InvalidDataException Mismatch() => new("A change does not fit the files of the copy.");
+    private static InvalidDataException Mismatch() => new("A received change does not match the files of the copy.");
 
     private static string RequireName(string name) =>
         name is "" or "." or ".." || name.Any(letter => letter is '/' or '\0' or > '\xff')

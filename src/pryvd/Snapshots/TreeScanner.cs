@@ -36,7 +36,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
     {
         if (depth > Manifests.MaxDepth)
         {
-            throw new IOException($"Its folders are nested more than {Manifests.MaxDepth} levels deep.");
+            throw new IOException($"The folders are nested more than {Manifests.MaxDepth} levels deep.");
         }
 
         var stat = DiskFolder.StatHandle(folder.Handle);

@@ -138,7 +138,8 @@ public sealed class LocalStore : IDisposable
 
     private static StoreException Failed(string path, SqliteException failure) =>
         new(
-            $"{path}: reading or writing failed ({failure.Message}). {(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node continues automatically." : "The latest assignments that this node carried out may not be recorded. Repair the disk and start pryvd again.")}",
+            $"{path}: reading or writing failed ({failure.Message}). "
+                + $"{(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node continues automatically." : "The latest assignments that this node carried out may not have been saved. Repair the disk and start pryvd again.")}",
             failure
         );
 

@@ -101,14 +101,15 @@ internal static class Schema
         if (application != ApplicationId)
         {
             throw new StoreException(
-                $"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}"
+                $"{database.Path} is not a state database of pryvd (its application id is {application}); restore the "
+                    + $"correct file, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}"
             );
         }
 
         var version = database.ReadNumber("PRAGMA user_version");
         if (version > Version)
         {
-            throw NewerVersionError(database, $"its schema version is {version}, but this build supports {Version}");
+            throw NewerVersionError(database, $"the schema version is {version}, but this build supports {Version}");
         }
 
         if (version < Version)

@@ -95,7 +95,8 @@ internal sealed class WriteBehind : IDisposable
         if (!TryFlush(waitIfDiskFull))
         {
             throw new TimeoutException(
-                "The disk of this node is full, and the requested data must be written to it before it can be read. Free some space, or use another node."
+                "The disk of this node is full, and the requested data cannot be read until it is written to the disk. "
+                    + "Free some space, or use another node."
             );
         }
     }

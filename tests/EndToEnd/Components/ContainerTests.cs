@@ -27,7 +27,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
 
         var failed = await ApplyShopAsync("2", "7");
         Assert.Equal(1, failed.ExitCode);
-        Assert.Contains("hook release failed: it exited with code 7", failed.Error, StringComparison.Ordinal);
+        Assert.Contains("hook release failed: the process exited with code 7", failed.Error, StringComparison.Ordinal);
         (await ApplyShopAsync("3", "0")).Ok();
         (await Nodes[0].Cli("component", "rollback", "shop", "--yes")).Ok();
         Assert.Equal(["1", "2", "3"], Released());
@@ -219,7 +219,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
             "it is said what processors the image is for",
             async () =>
                 (await Nodes[0].Cli("component", "explain", "core/0")).Out.Contains(
-                    "it is for s390x processors",
+                    "the image is for s390x processors",
                     StringComparison.Ordinal
                 ),
             3 * Timeout

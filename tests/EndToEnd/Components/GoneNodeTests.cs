@@ -74,7 +74,7 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
                     !homes.Any(IsRunning)
                         && removed
                             .Log.Read()
-                            .Any(line => line.Contains("the cluster may run them elsewhere", StringComparison.Ordinal))
+                            .Any(line => line.Contains("the cluster may run them on other nodes", StringComparison.Ordinal))
                 ),
             Timeout
         );

@@ -62,7 +62,7 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
 
         (await Nodes[0].Cli("component", "clone", "db", "earlier", "--at", before)).Ok();
         await AssertRestoredAsync("earlier");
-        (await Nodes[0].Cli("component", "restore", "db", "--at", "2 days ago", "--yes")).Refused(4, "The oldest is from");
+        (await Nodes[0].Cli("component", "restore", "db", "--at", "2 days ago", "--yes")).Refused(4, "The oldest copy is from");
         (await Nodes[0].Cli("component", "restore", "db", "--at", before)).Refused(2, "--yes");
         var restore = (await Nodes[0].Cli("component", "restore", "db", "--at", before, "--yes")).Ok();
         Output.WriteLine($"{restore}");

@@ -81,7 +81,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
         crashed.Refused(1, "Version 3 of shop failed and was rolled back", "the stand-in of web failed");
         Assert.Contains("out of luck", crashed.Out, StringComparison.Ordinal);
         var unmigrated = await DeployAsync(4, migrate: "exit 1");
-        unmigrated.Refused(1, "migrate failed: it exited with code 1");
+        unmigrated.Refused(1, "migrate failed: the process exited with code 1");
         Assert.Contains("migration of 4", unmigrated.Out, StringComparison.Ordinal);
         (await DeployAsync(5, check: HealthCheck)).Ok();
         await Until.Holds(

@@ -17,7 +17,7 @@ public sealed class ReleaseTests(ITestOutputHelper output) : ClusterTest(output)
         await File.WriteAllTextAsync(Nodes[0].PathOf("steps"), "");
 
         var failed = await ApplyAsync(2, "echo no such table; false");
-        failed.Refused(1, "Version 2 of web failed and was rolled back", "Rolled back with it: worker.");
+        failed.Refused(1, "Version 2 of web failed and was rolled back", "Also rolled back: worker.");
         Assert.Contains("no such table", failed.Out, StringComparison.Ordinal);
         Assert.Equal("begun2", Steps);
 

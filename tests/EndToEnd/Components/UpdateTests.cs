@@ -34,7 +34,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         // Update again, this time with a version that starts but fails its verification.
         var wrong = await ApplyAsync(Good + "; true", "false");
         Assert.Equal(1, wrong.ExitCode);
-        Assert.Contains("its version was not verified: the command exited with code 1", wrong.Error, StringComparison.Ordinal);
+        Assert.Contains("the instance's version was not verified: the command exited with code 1", wrong.Error, StringComparison.Ordinal);
         await WaitForRollbackAsync();
         Assert.Equal(2, before.Count(item => Pids()[item.Key].SequenceEqual(item.Value)));
 
@@ -100,7 +100,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         var refused = await ApplyTextAsync("component: gpu\ncommand: [sleep, \"1000\"]\nconstraints: [{ tag: gpu }]\n");
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains(
-            "gpu/0 has no node yet: gpu wants 1; no node can take it (1: its tags do not meet 'gpu')",
+            "gpu/0 has no node yet: gpu wants 1; no node can take it (1: the node's tags do not meet 'gpu')",
             refused.Error,
             StringComparison.Ordinal
         );

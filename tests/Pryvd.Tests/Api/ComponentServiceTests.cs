@@ -235,7 +235,7 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
             await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline)
         );
-        Assert.Contains("its artifact x is gone", rejection.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("its artifact x is no longer stored", rejection.Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

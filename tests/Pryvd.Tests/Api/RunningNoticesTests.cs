@@ -103,7 +103,7 @@ public sealed class RunningNoticesTests
         };
 
         Assert.Equal(
-            "n1 is dead; core/0 cannot run before it is back. If that machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. The data of instances will be as old as the copy.",
+            "n1 is dead; core/0 cannot run until that node is back. If the original machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. Instances then continue with the data from when the copy was made.",
             Assert.Single(RunningNotices.Collect(state, world.Input.TimeMs)).Text
         );
     }
@@ -142,7 +142,7 @@ public sealed class RunningNoticesTests
         world.SetState("n1", NodeState.Dead);
 
         Assert.Equal(
-            "n1 is dead; core/0, core/1 cannot run before it is back. If it never comes back, 'pryvd node decommission n1' removes it.",
+            "n1 is dead; core/0, core/1 cannot run until that node is back. If the node never comes back, 'pryvd node decommission n1' removes it.",
             All(world).First()
         );
         Assert.Single(Outages(world));
@@ -155,7 +155,7 @@ public sealed class RunningNoticesTests
         world.SetSaved(new InstanceId("core", 0), new InstanceId("core", 1));
         Assert.Equal(
             [
-                "core/0, core/1 lost their data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last backups on other nodes.",
+                "core/0, core/1 lost their data with a node that was removed from the cluster. 'pryvd backup restore --lost' restores the last backups on other nodes.",
             ],
             Outages(world)
         );
@@ -195,7 +195,7 @@ public sealed class RunningNoticesTests
         };
 
         Assert.StartsWith(
-            "n1 is dead; nightly/0 cannot run before it is back.",
+            "n1 is dead; nightly/0 cannot run until that node is back.",
             RunningNotices.Collect(between, world.Input.TimeMs).Select(notice => notice.Text).First(),
             StringComparison.Ordinal
         );
@@ -226,7 +226,7 @@ public sealed class RunningNoticesTests
         Assert.Equal(
             (
                 NoticeKind.Run,
-                "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' shows why. It runs once as soon as it can."
+                "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' shows why. The missed run starts as soon as possible."
             ),
             (notice.Kind, notice.Text)
         );
@@ -245,7 +245,7 @@ public sealed class RunningNoticesTests
         world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
         world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
         Assert.EndsWith(
-            "is dead and had the primary of db/0; another copy takes over.",
+            "is dead and had the primary of db/0; another replica takes over.",
             Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal),
             StringComparison.Ordinal
         );

@@ -352,7 +352,7 @@ public sealed class BackupCatalogTests : IDisposable
         var incomplete = (await new BackupCatalog(Open()).ListAsync(default))[0];
         Assert.Equal(("core/1", true), (incomplete.Subject, incomplete.IsIncomplete));
         Assert.Contains(
-            $"Backup {incomplete.ShortId} has all others and is marked as incomplete: ",
+            $"Backup {incomplete.ShortId} has all other files and is marked as incomplete: ",
             failure.Message,
             StringComparison.Ordinal
         );
@@ -635,7 +635,7 @@ public sealed class BackupCatalogTests : IDisposable
             await FetchAsync(copy.Id);
             Assert.Equal("one\n", await File.ReadAllTextAsync($"{RestoreFolder}/one"));
             var error = await Assert.ThrowsAsync<ResticException>(() => SaveAsync("core/1"));
-            Assert.Contains("is read-only, so nothing can be saved", error.Message, StringComparison.Ordinal);
+            Assert.Contains("is read-only, so backups cannot be saved", error.Message, StringComparison.Ordinal);
         }
         finally
         {

@@ -30,7 +30,7 @@ public sealed class ComponentListTests
         {
             Count = 3,
             LastMs = (Now - TimeSpan.FromMinutes(5)).ToUnixTimeMilliseconds(),
-            Last = "it exited with code 137",
+            Last = "the process exited with code 137",
         };
 
         Assert.EndsWith(
@@ -39,7 +39,7 @@ public sealed class ComponentListTests
             StringComparison.Ordinal
         );
         Assert.Contains(
-            $" 3 0 {Now - TimeSpan.FromMinutes(5):yyyy-MM-dd HH:mm:ss}: it exited with code 137",
+            $" 3 0 {Now - TimeSpan.FromMinutes(5):yyyy-MM-dd HH:mm:ss}: the process exited with code 137",
             await Line(web, "show", "web/1"),
             StringComparison.Ordinal
         );

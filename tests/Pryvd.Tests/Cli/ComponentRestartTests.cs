@@ -75,7 +75,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         Assert.EndsWith(
             """
             error: The restart of core is halted, because core/1 is crash_loop on n1 (broken).
-            hint: 'pryvd component explain core/1' shows why; the others restart when it is healthy, and 'pryvd component pause core' pauses the restart
+            hint: 'pryvd component explain core/1' shows why; the other instances restart when this one is healthy, and 'pryvd component pause core' pauses the restart
 
             """,
             run.Error.ToString(),
@@ -107,7 +107,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.EndsWith(
-            "note: core/1 is left out: node n1 is dead; it last reported healthy.\nnote: core/2 is left out: it is stopped.\n",
+            "note: core/1 is skipped: node n1 is dead; it last reported healthy.\nnote: core/2 is skipped: it is stopped.\n",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -122,7 +122,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(
-            "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is left out: node n1 is dead; it last reported healthy.\n",
+            "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is skipped: node n1 is dead; it last reported healthy.\n",
             run.Error.ToString()
         );
     }
@@ -215,7 +215,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         );
         _instances["core/0"].Outdated = false;
         Assert.StartsWith(
-            "core/1 is unreachable; it restarts when its node is back",
+            "core/1 is unreachable; the instance restarts when its node is back",
             (await CliRun.RunAsync(_daemon, "component", "restart", "core/1")).Out.ToString(),
             StringComparison.Ordinal
         );

@@ -340,7 +340,7 @@ public sealed class HealthyWaitTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "'pryvd component explain web/0' shows why and shows its last output",
+            "'pryvd component explain web/0' shows the reason and the instance's last output",
             run.Error.ToString(),
             StringComparison.Ordinal
         );

@@ -11,7 +11,7 @@ public sealed class LineDiffTests
     [InlineData("a\nb\n", "a\nb\nc\n", "  a|  b|+ c")]
     [InlineData("", "a\nb\n", "+ a|+ b")]
     [InlineData("a\nb\n", "", "- a|- b")]
-    [InlineData("a\nb", "a\nb\n", "  a|- b (without an end of line)|+ b")]
+    [InlineData("a\nb", "a\nb\n", "  a|- b (no newline at end of file)|+ b")]
     [InlineData("1\n2\n3\n4\n5\n6\n7\n8\n9\n", "0\n2\n3\n4\n5\n6\n7\n8\n0\n", "- 1|+ 0|  2|  3|…|  7|  8|- 9|+ 0")]
     public void Lines_that_differ_are_shown_with_those_around_them(string old, string now, string shown) =>
         Assert.Equal(shown, string.Join('|', LineDiff.Compute(old, now)));

@@ -40,11 +40,11 @@ public sealed class StatusPageTests
     public async Task Outages_come_first_and_are_shown_once()
     {
         var status = Healthy();
-        status.Outages.Add("n3 is dead; core/1 cannot run before it is back.");
+        status.Outages.Add("n3 is dead; core/1 cannot run until that node is back.");
         status.Notices.Insert(0, status.Outages[0]);
         var page = await Page(status);
         Assert.StartsWith(
-            "NOT SERVING\n  n3 is dead; core/1 cannot run before it is back.\n\ncluster ",
+            "NOT SERVING\n  n3 is dead; core/1 cannot run until that node is back.\n\ncluster ",
             page,
             StringComparison.Ordinal
         );

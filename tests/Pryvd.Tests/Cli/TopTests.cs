@@ -52,7 +52,7 @@ public sealed class TopTests
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
         var running = run.ExecuteAsync(["top"], stop.Token);
-        await run.Out.WaitForAsync("This is the state of n1 from 12 s ago.");
+        await run.Out.WaitForAsync("This view shows the state of n1 from 12 s ago.");
         daemon.On<StatusRequest>(_ => StatusPageTests.Healthy());
         await run.Out.WaitForAsync("n2 leads");
         await daemon.Crash();

@@ -275,10 +275,10 @@ public sealed class VerbTests
         var run = new CliRun(daemon) { CanPrompt = true }.WithInput("n\n");
         Assert.Equal(1, await run.ExecuteAsync(line.Split(' ')));
         Assert.Contains("core/0 (last saved: never) loses its data", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("'pryvd backup create core/0' saves it", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("'pryvd backup create core/0' backs it up", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(
             line == "leave --purge",
-            run.Error.ToString().Contains("deleted; the data of instances is not", StringComparison.Ordinal)
+            run.Error.ToString().Contains("deleted; the data of instances is kept", StringComparison.Ordinal)
         );
         Assert.Empty(daemon.RequestsOf<LeaveRequest>());
         Assert.Empty(daemon.RequestsOf<DecommissionNodeRequest>());

@@ -78,7 +78,7 @@ public sealed class DerivedComponentTests
                 ComponentCommandBuilder.Change("shop.web", stopped: true),
                 ComponentCommandBuilder.Delete("shop.web"),
             ],
-            command => Assert.Contains("follows that component", Apply(command).Message, StringComparison.Ordinal)
+            command => Assert.Contains("is managed through that component", Apply(command).Message, StringComparison.Ordinal)
         );
     }
 

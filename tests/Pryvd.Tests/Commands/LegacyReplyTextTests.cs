@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Commands;
@@ -6,7 +7,7 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Commands;
 
-public sealed class LegacyReplyTextTests
+public sealed partial class LegacyReplyTextTests
 {
     private const string Current = "'a b' is not a valid key; use only letters, digits and ._-/";
     private const string Legacy = "'a b' is no key; it has letters, digits and ._-/";
@@ -48,6 +49,7 @@ public sealed class LegacyReplyTextTests
                 .Where(path => Path.GetFileNameWithoutExtension(path) != nameof(LegacyReplyText))
                 .Select(File.ReadAllText)
         );
+        sources = LiteralSeam().Replace(sources, "");
         Assert.All(LegacyReplyText.Phrases, phrase =>
         {
             Assert.True(sources.Contains(phrase.Current, StringComparison.Ordinal), $"no message contains '{phrase.Current}'");
@@ -55,4 +57,8 @@ public sealed class LegacyReplyTextTests
             Assert.Equal(phrase.Current, LegacyReplyText.ToCurrent(new CommandReply { Message = phrase.Legacy }).Message);
         });
     }
+
+    /// <summary>Matches the code between two string literals that are joined with a plus sign.</summary>
+    [GeneratedRegex(@"""\s*\+ \$?""")]
+    private static partial Regex LiteralSeam();
 }

@@ -192,8 +192,8 @@ public sealed class NodeCommandTests
     {
         AssertRejected(ReplyCodes.Conflict, "is ready, not dead", Make.State("n1", "dead", "ready"));
         AssertRejected(ReplyCodes.Conflict, "cannot change from ready to dead", Make.State("n1", "ready", "dead"));
-        AssertRejected(ReplyCodes.Invalid, "dismissing", Make.State("n1", "ready", "decommissioned"));
-        AssertRejected(ReplyCodes.Invalid, "must be states", Make.State("n1", "ready", "happy"));
+        AssertRejected(ReplyCodes.Invalid, "only removing a node", Make.State("n1", "ready", "decommissioned"));
+        AssertRejected(ReplyCodes.Invalid, "must be valid states", Make.State("n1", "ready", "happy"));
         Ok(records.Apply(Make.State("n1", "ready", "maintenance")));
         var step = records.Rows[Tables.NodeHistory].Last();
         var transition = NodeHistoryRow.Read(step.Key, System.Text.Encoding.UTF8.GetString(step.Value));

@@ -58,7 +58,7 @@ public sealed class DevFolderTests : IDisposable
         var run = await CliRun.RunAsync(null, "dev", "--data-dir", _folder.Path, "--reset");
 
         Assert.Equal(ExitCode.Conflict, run.ExitCode);
-        Assert.Contains($"{_folder.In("n2")} is not the data of a node", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains($"{_folder.In("n2")} is not a node's data folder", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal((true, true), (Directory.Exists(_folder.In("n1")), File.Exists(_folder.In("n2/thesis"))));
 
         Directory.Delete(_folder.In("n2"), recursive: true);

@@ -16,7 +16,7 @@ public sealed class ExecutableCheckTests : IDisposable
     [Fact]
     public void A_script_whose_interpreter_is_missing_names_it() =>
         Assert.Contains(
-            "its first line names /nowhere/python",
+            "the script's first line names /nowhere/python",
             ErrorFor("#! /nowhere/python -u\nprint(1)\n"u8.ToArray()),
             StringComparison.Ordinal
         );

@@ -33,7 +33,7 @@ public sealed class RetirementTests
     [Fact]
     public void A_node_that_votes_is_kept_because_no_other_could_take_its_place() =>
         Assert.Contains(
-            "it is a voter",
+            "the node is a voter",
             Retirement.Obstacle(Cluster(3, dead: 1).State, Node("n0"), votes: true),
             StringComparison.Ordinal
         );

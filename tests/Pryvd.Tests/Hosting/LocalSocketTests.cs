@@ -63,7 +63,7 @@ public sealed class LocalSocketTests : IDisposable
         Directory.CreateDirectory(folder.In("run"));
         File.WriteAllText(SocketPath, "precious");
 
-        Assert.Contains("left alone", Assert.Throws<StartupException>(() => SocketFile.Acquire(SocketPath, null)).Message);
+        Assert.Contains("was not replaced", Assert.Throws<StartupException>(() => SocketFile.Acquire(SocketPath, null)).Message);
         Assert.Equal("precious", File.ReadAllText(SocketPath));
     }
 

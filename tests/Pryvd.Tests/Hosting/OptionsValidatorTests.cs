@@ -77,8 +77,8 @@ public sealed class OptionsValidatorTests
     [InlineData("statsd", "0", "must be on, off or a port")]
     [InlineData("otlp", "collector:4318", "must be the address of a receiver")]
     [InlineData("otlp", "http://user:password@collector", "must be the address of a receiver")]
-    [InlineData("http", "0.0.0.0:7412", "serves this machine only")]
-    [InlineData("http", "[::]:7412", "serves this machine only")]
+    [InlineData("http", "0.0.0.0:7412", "serves only this machine")]
+    [InlineData("http", "[::]:7412", "serves only this machine")]
     public void An_invalid_value_is_rejected_with_the_expected_form(string key, string value, string expected)
     {
         var result = Validate((key, [value]));

@@ -114,7 +114,7 @@ public sealed class IdentityFolderTests : IDisposable
         var json = File.ReadAllText(PathOf("cluster.json"));
 
         File.WriteAllText(PathOf("cluster.json"), json.Replace("\"n1\"", "\"n2\""));
-        Assert.Contains("names node n1", Assert.Throws<IdentityException>(folder.Load).Message);
+        Assert.Contains("is for node n1", Assert.Throws<IdentityException>(folder.Load).Message);
         File.WriteAllText(PathOf("cluster.json"), json.Replace("\"c1\"", "\"c2\""));
         Assert.Contains("ca.crt belongs to cluster c1", Assert.Throws<IdentityException>(folder.Load).Message);
     }

@@ -87,7 +87,7 @@ public sealed class PeerTlsTests : IDisposable
 
         Assert.True((await TlsPair.Connect(Server(future), Joiner())).Connected);
         await AssertRejected(PeerVerdict.Expired, Server(old), Joiner());
-        Assert.Contains("set the clocks", rejections[0].Reason);
+        Assert.Contains("Set the clocks", rejections[0].Reason);
     }
 
     [Fact]

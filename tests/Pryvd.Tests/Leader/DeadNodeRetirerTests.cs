@@ -54,7 +54,7 @@ public sealed class DeadNodeRetirerTests : IAsyncLifetime
         var keptEvent = Assert.Single(events, item => item.Kind == "node.kept");
         Assert.Equal(
             ("node/n3", true),
-            (keptEvent.Subject, keptEvent.Cause.StartsWith("it has the data of core/0", StringComparison.Ordinal))
+            (keptEvent.Subject, keptEvent.Cause.StartsWith("the node has the data of core/0", StringComparison.Ordinal))
         );
     }
 

@@ -95,7 +95,7 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         var proposal = Assert.Single(UserRebalancePlanner.Plan(State, ScoreOf, UserMoveJob.Hooks));
         Assert.Equal(
             (null, true),
-            (proposal.To, proposal.Reason.EndsWith("no other node with core has 60 or more", StringComparison.Ordinal))
+            (proposal.To, proposal.Reason.EndsWith("no other node with core has a score of 60 or more", StringComparison.Ordinal))
         );
     }
 

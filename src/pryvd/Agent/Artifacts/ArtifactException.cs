@@ -19,7 +19,7 @@ public sealed class ArtifactException(string message, bool isPermanent = false, 
     public static ArtifactException FromWriteFailure(IOException failure, string what, string path) =>
         IsFull(failure)
             ? new ArtifactException(
-                $"{what}: the disk of {path} is full. Free some space there, or lower artifact_space_mb; pryvd will retry.",
+                $"{what}: the disk of {path} is full. Free space on that disk, or lower artifact_space_mb; pryvd will retry.",
                 false,
                 failure
             )

@@ -28,7 +28,9 @@ internal sealed class RollbackArtifacts(NodeHost host, ArtifactStore store)
             catch (ArtifactException failure)
             {
                 throw Errors.Conflict(
-                    $"Version {version} of {spec.Name} cannot be restored, because its artifact {artifact.Name} is gone: {failure.Message} Nothing was changed; apply its file again, which uploads the artifact."
+                    $"Version {version} of {spec.Name} cannot be restored, because its artifact {artifact.Name} is no "
+                        + $"longer stored: {failure.Message} Nothing was changed. To upload the artifact again, apply the "
+                        + "component file of that version."
                 );
             }
         }

@@ -60,7 +60,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         var source = Relative(target);
         if (_created.GetValueOrDefault(source, Kind.Folder) != Kind.File || source == Relative(name))
         {
-            throw Rejected(name, $"it is a hard link to '{Sanitize(target)}', which is not an earlier file in the archive");
+            throw Rejected(name, $"the entry is a hard link to '{Sanitize(target)}', which is not an earlier file in the archive");
         }
 
         var path = AddEntry(name, Kind.File);
@@ -92,7 +92,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     {
         if (++_entries > limits.Entries)
         {
-            throw Rejected(name, $"it has more than {limits.Entries} entries");
+            throw Rejected(name, $"the archive has more than {limits.Entries} entries");
         }
     }
 
@@ -103,13 +103,13 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     {
         if (name.StartsWith('/') || name.Contains('\\', StringComparison.Ordinal) || name.Any(char.IsControl))
         {
-            throw Rejected(name, "its name is absolute, or contains a backslash or a control character");
+            throw Rejected(name, "the entry's name is absolute, or contains a backslash or a control character");
         }
 
         var segments = name.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
         if (segments.Contains(".."))
         {
-            throw Rejected(name, "its path points outside the target folder");
+            throw Rejected(name, "the entry's path points outside the target folder");
         }
 
         return
@@ -118,7 +118,8 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             || segments.Any(p => System.Text.Encoding.UTF8.GetByteCount(p) > MaxName)
             ? throw Rejected(
                 name,
-                $"its name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part of more than {MaxName} bytes"
+                $"the entry's name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part "
+                    + $"of more than {MaxName} bytes"
             )
             : string.Join('/', segments);
     }
@@ -129,7 +130,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         var exists = _created.TryGetValue(path, out var existingKind);
         if (path.Length == 0 || (exists && (kind, existingKind) != (Kind.File, Kind.File)))
         {
-            throw Rejected(name, path.Length == 0 ? "it has no name" : "another entry has the same name");
+            throw Rejected(name, path.Length == 0 ? "the entry has no name" : "another entry has the same name");
         }
 
         if (exists)
@@ -154,7 +155,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             var part = end < 0 ? path : path[..end];
             if (!_created.TryAdd(part, Kind.Folder) && _created[part] != Kind.Folder)
             {
-                throw Rejected(name, $"'{Sanitize(part)}' is an earlier entry that is not a folder");
+                throw Rejected(name, $"'{Sanitize(part)}' is used as a folder, but an earlier entry with that name is not a folder");
             }
 
             Directory.CreateDirectory(Path.Combine(folder, part), FolderMode);
@@ -184,7 +185,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         {
             throw Rejected(
                 name,
-                $"it is a link to '{Sanitize(target)}', which points outside the target folder or has '..' in the middle"
+                $"the entry is a link to '{Sanitize(target)}', which points outside the target folder or has '..' in the middle"
             );
         }
     }
@@ -205,7 +206,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             _bytes += read;
             if (_bytes > _maxBytes)
             {
-                throw Rejected(name, $"it unpacks to more than {_maxBytes} bytes from {packedBytes} packed bytes");
+                throw Rejected(name, $"the archive unpacks to more than {_maxBytes} bytes from {packedBytes} packed bytes");
             }
 
             _freeSpace.BeforeWrite(read);

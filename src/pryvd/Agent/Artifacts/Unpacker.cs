@@ -108,7 +108,7 @@ internal static class Unpacker
             case TarEntryType.GlobalExtendedAttributes:
                 break;
             default:
-                throw UnpackTarget.Rejected(entry.Name, $"it is a {entry.EntryType}, not a file, folder or link");
+                throw UnpackTarget.Rejected(entry.Name, $"the entry is a {entry.EntryType}, not a file, folder or link");
         }
     }
 
@@ -148,7 +148,7 @@ internal static class Unpacker
                 target.Folder(entry.FullName);
                 break;
             default:
-                throw UnpackTarget.Rejected(entry.FullName, "it is not a file, folder or link");
+                throw UnpackTarget.Rejected(entry.FullName, "the entry is not a file, folder or link");
         }
     }
 
@@ -158,7 +158,7 @@ internal static class Unpacker
         var length = data.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return length <= MaxLinkBytes
             ? System.Text.Encoding.UTF8.GetString(bytes, 0, length)
-            : throw UnpackTarget.Rejected(entry.FullName, "its link target is too long");
+            : throw UnpackTarget.Rejected(entry.FullName, "the entry's link target is too long");
     }
 
     private static string FormatName(ArtifactFormat format) =>

@@ -56,7 +56,8 @@ public sealed partial class AgentCore
         {
             Log(
                 true,
-                $"{runtime.Instance}: the assignment ({StampOf(assignment)}) is rejected, because a newer assignment ({accepted.Stamp}) was already accepted."
+                $"{runtime.Instance}: the assignment ({StampOf(assignment)}) is outdated and is ignored, because a "
+                    + $"newer assignment ({accepted.Stamp}) was already accepted."
             );
             return;
         }
@@ -238,7 +239,7 @@ public sealed partial class AgentCore
         return _assignments.Unverified.Contains(runtime.Instance.Parent) && !hasRunSinceBoot
             ? LocalStep.Status(
                 InstanceState.Pending,
-                "waits until its node has verified that its disk was not restored from an old image"
+                "waits until the node has verified that its disk was not restored from an old image"
             )
             : null;
     }

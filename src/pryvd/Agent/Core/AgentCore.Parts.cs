@@ -155,7 +155,7 @@ public sealed partial class AgentCore
     private static LocalStep RestartForLostNetwork(InstanceRuntime runtime) =>
         LocalStep.Status(
             InstanceState.Starting,
-            $"restarts because it uses the network of {runtime.Assignment!.Spec.Network}, which restarted"
+            $"restarting because this part shares the network of {runtime.Assignment!.Spec.Network}, which restarted"
         ) with
         {
             Action = LocalAction.Stop,

@@ -34,7 +34,7 @@ public sealed partial class AgentCore
                 Health = new HealthResult(
                     run.Run,
                     false,
-                    string.Create(CultureInfo.InvariantCulture, $"it did not finish within {timeoutMs / 1_000.0:0.#} s")
+                    string.Create(CultureInfo.InvariantCulture, $"the hook did not finish within {timeoutMs / 1_000.0:0.#} s")
                 ),
             };
         }

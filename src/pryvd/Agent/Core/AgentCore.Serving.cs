@@ -6,7 +6,7 @@ namespace Pryvd.Agent.Core;
 /// <summary>Decides which processes get requests, and lets a process finish its requests before it stops.</summary>
 public sealed partial class AgentCore
 {
-    private const string FinishingRequests = "the previous run stops when the open requests are finished";
+    private const string FinishingRequests = "the previous process stops when its open requests have finished";
 
     private const int ReadSocketsIntervalMs = 200;
 

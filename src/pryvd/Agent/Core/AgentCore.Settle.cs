@@ -106,7 +106,7 @@ public sealed partial class AgentCore
                 step with
                 {
                     State = InstanceState.Starting,
-                    Detail = "it has not finished yet",
+                    Detail = "the run has not finished yet",
                     ReasonCode = StatusReason.None,
                 },
             LocalAction.Start => AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
@@ -346,14 +346,14 @@ public sealed partial class AgentCore
         runtime switch
         {
             _ when _stopsAtMs is not null => ShutdownSteps.Reason,
-            _ when IsUnhealthy(runtime, run) => $"its checks failed: {runtime.Health!.Detail}",
-            { Assignment: null } => "it is no longer assigned to this node",
-            { Assignment.Wanted: false } => "it should not run",
+            _ when IsUnhealthy(runtime, run) => $"the instance's checks failed: {runtime.Health!.Detail}",
+            { Assignment: null } => "the instance is no longer assigned to this node",
+            { Assignment.Wanted: false } => "the instance should not run",
             { Assignment.IsStandIn: true } => "the stand-in is no longer needed",
-            { Current: { } current } when current.Run != run => "a newer process exists",
-            _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
+            { Current: { } current } when current.Run != run => "a newer process has replaced this one",
+            _ when HasLostNetwork(runtime) => $"the instance uses the network of {runtime.Assignment.Spec.Network}, which restarted",
             _ when runtime.RunToRestart == run => "a restart of this part was requested",
-            { Current: { } current } when !runtime.BelongsToAssignment(current) => "it was assigned to this node again",
+            { Current: { } current } when !runtime.BelongsToAssignment(current) => "the instance was assigned to this node again",
             { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>
                 "its role changed",
             { Current: { } current } when current.SpecVersion != runtime.Assignment!.RunVersion =>

@@ -65,12 +65,12 @@ public sealed partial class AgentCore
 
         if (VersionAt(owner).HasVolumes && !StandIns.WritesData(owner.Assignment!.Spec))
         {
-            return "its image declares a volume, which two containers would write to";
+            return "the image declares a volume, and the old and the new container would both write to it";
         }
 
         return CanOverlap(owner) && !NeedsChangedPart(owner, acceptsStandIns: true)
             ? null
-            : "parts that it needs are replaced, too";
+            : "the parts that it depends on are being replaced too";
     }
 
     /// <summary>Whether processes of the new version can be started while the previous version is still running.</summary>

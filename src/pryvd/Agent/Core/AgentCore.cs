@@ -290,7 +290,7 @@ public sealed partial class AgentCore
     {
         foreach (var run in runs)
         {
-            Log(true, $"{instance}: run {run.Run} is gone; its exit status is unknown.");
+            Log(true, $"{instance}: run {run.Run} no longer exists; its exit status is unknown.");
             OnEnded(run with { End = new RunEnd(RunEndCause.Lost, null, 0, _nowMs) });
         }
     }

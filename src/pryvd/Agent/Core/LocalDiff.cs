@@ -287,7 +287,7 @@ public static class LocalDiff
 
         if (runtime.ThawFailure is { } failure && nowMs < failure.RetryAtMs)
         {
-            return LocalStep.Status(InstanceState.Unhealthy, $"its data may be frozen: {failure.Reason}", failure.RetryAtMs);
+            return LocalStep.Status(InstanceState.Unhealthy, $"the instance's data may be frozen: {failure.Reason}", failure.RetryAtMs);
         }
 
         var action = runtime.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;
@@ -349,11 +349,11 @@ public static class LocalDiff
         {
             { Verified: { } result } when result.Run == run.Run => result.Healthy
                 ? LocalStep.Status(InstanceState.Healthy, StatusReason.Verified)
-                : LocalStep.Status(InstanceState.Unhealthy, $"its version was not verified: {result.Detail}"),
+                : LocalStep.Status(InstanceState.Unhealthy, $"the instance's version was not verified: {result.Detail}"),
             { Recorded: { Reason: StatusReason.Verified } recorded } when recorded.SpecVersion == run.SpecVersion =>
                 LocalStep.Status(InstanceState.Healthy, StatusReason.Verified),
             _ => LocalStep
-                .Status(InstanceState.Healthy, "its version is being verified")
+                .Status(InstanceState.Healthy, "the instance's version is being verified")
                 .With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
         };
 
@@ -566,7 +566,7 @@ public static class LocalDiff
         {
             return LocalStep.Status(
                 InstanceState.Pending,
-                "waits for the expiry of the lease that this node held before it lost its data",
+                "waits for an old lease to expire: this node had the lease before the node lost its data",
                 previous.EndBootMs
             );
         }
@@ -579,7 +579,7 @@ public static class LocalDiff
         return runtime.LastEnd is { End.Cause: RunEndCause.Fenced } last && runtime.BelongsToAssignment(last)
             ? LocalStep.Status(
                 InstanceState.Fenced,
-                "its lease expired and it was killed; it starts again when the leader grants a new lease"
+                "the instance's lease expired and the instance was killed; it starts again when the leader grants a new lease"
             )
             : LocalStep.Status(InstanceState.Pending, "waits for the leader to grant its lease");
     }
@@ -620,22 +620,22 @@ public static class LocalDiff
             && unhealthy.Run == last.Run
         )
         {
-            return $"its checks failed, so it was stopped: {unhealthy.Detail}";
+            return $"the instance's checks failed, so it was stopped: {unhealthy.Detail}";
         }
 
         if (runtime.LastEnd?.End is not { } end)
         {
-            return "it crashed repeatedly before this daemon started";
+            return "the instance crashed repeatedly before this daemon started";
         }
 
         return end switch
         {
-            { Cause: RunEndCause.OutOfMemory } => "it ran out of memory and was killed",
-            { Cause: RunEndCause.Fenced } => "its lease expired, so it was killed",
-            { Cause: RunEndCause.Lost } => "it exited together with its supervisor; its exit code is unknown",
-            { Signal: > 0 } => string.Create(CultureInfo.InvariantCulture, $"it was killed by signal {end.Signal}"),
-            { ExitCode: { } code } => string.Create(CultureInfo.InvariantCulture, $"it exited with code {code}"),
-            _ => "it exited; its exit code is unknown",
+            { Cause: RunEndCause.OutOfMemory } => "the process ran out of memory and was killed",
+            { Cause: RunEndCause.Fenced } => "the process's lease expired, so it was killed",
+            { Cause: RunEndCause.Lost } => "the process and its supervisor both exited; the exit code is unknown",
+            { Signal: > 0 } => string.Create(CultureInfo.InvariantCulture, $"the process was killed by signal {end.Signal}"),
+            { ExitCode: { } code } => string.Create(CultureInfo.InvariantCulture, $"the process exited with code {code}"),
+            _ => "the process exited; its exit code is unknown",
         };
     }
 

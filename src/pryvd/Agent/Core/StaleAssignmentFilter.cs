@@ -29,7 +29,8 @@ public static class StaleAssignmentFilter
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"the local state is from epoch {assignments.Epoch.Value}, but assignments of epoch {through.Epoch.Value} were already accepted"
+                $"the local state is outdated: it is from epoch {assignments.Epoch.Value}, but this node has already "
+                    + $"accepted assignments of epoch {through.Epoch.Value}"
             );
         }
 
@@ -39,14 +40,16 @@ public static class StaleAssignmentFilter
                 ? null
                 : string.Create(
                     CultureInfo.InvariantCulture,
-                    $"no assignment of epoch {assignments.Epoch.Value} was accepted yet, and its leader has not confirmed that the local state is current"
+                    $"this node has not accepted an assignment of epoch {assignments.Epoch.Value} yet, and the leader "
+                        + $"has not confirmed that the local state is current"
                 );
         }
 
         return assignments.Applied.Value < through.Generation
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"the local state is at index {assignments.Applied.Value}, but an assignment of index {through.Generation} was already accepted"
+                $"the local state is outdated: it is at index {assignments.Applied.Value}, but this node has already "
+                    + $"accepted an assignment of index {through.Generation}"
             )
             : null;
     }

@@ -64,7 +64,8 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
         return new VersionInstallState(
             VersionStage.Failed,
             isAbandoned
-                ? $"{reason} It failed {MaxPrepareFailures} times and will not be retried automatically: apply a corrected file, or restart the component."
+                ? $"{reason} The preparation failed {MaxPrepareFailures} times and will not be retried automatically. "
+                    + "Apply a corrected file, or restart the component."
                 : reason,
             failures,
             isPermanent || isAbandoned ? null : nowMs + Backoff.Delay(failures, FirstDelayMs, LastDelayMs)

@@ -136,7 +136,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         {
             CopyReason.Moved => $"{next.Instance} has moved to another node",
             CopyReason.FormerStandby => $"This node no longer stores the standby of {next.Instance}",
-            _ => $"{next.Instance} now runs elsewhere without the data that is on this node",
+            _ => $"{next.Instance} now runs on another node and no longer uses the data on this node",
         };
         var end = next.ExpiresMs is { } ms ? $"{Format(ms, "yyyy-MM-dd HH:mm")} UTC" : "you delete it";
         return $"{cause}. The data stays in {PathOf(next)} until {end}";

@@ -152,7 +152,8 @@ internal sealed partial class HomeFolders
             {
                 var copy = $"{paths.Home(assignment.Instance)}.copy";
                 throw new IOException(
-                    $"{source} belongs to another node, whose data folder is {parent}; nothing was changed. To use a copy of it, run 'cp -aT {source} {copy}' and pass {copy} with --from."
+                    $"{source} belongs to another node, whose data folder is {parent}; nothing was changed. To use a "
+                        + $"copy of the folder, run 'cp -aT {source} {copy}' and pass {copy} with --from."
                 );
             }
         }
@@ -163,7 +164,9 @@ internal sealed partial class HomeFolders
         if (Path.Exists(home) && (!Directory.Exists(home) || Directory.EnumerateFileSystemEntries(home).Any()))
         {
             throw new IOException(
-                $"{home} contains files without a marker, and folders are never merged. If these files are the data, pass that folder itself with --from; otherwise move it away first."
+                $"{home} already contains files that have no pryvd marker file, and pryvd never merges folders. If "
+                    + "these files are the instance's data, pass that folder with --from. Otherwise move the folder away "
+                    + "first."
             );
         }
 
@@ -182,7 +185,8 @@ internal sealed partial class HomeFolders
         {
             throw new IOException(
                 FileStat.FromPath(source)?.Device == FileStat.FromPath(Path.GetDirectoryName(home)!)?.Device
-                    ? $"The daemon can only move folders that are already in {paths.Data}. Move it there with 'mv -T {source} {home}.copy', which is instant, and then pass {home}.copy with --from."
+                    ? $"The daemon can only move folders that are already in {paths.Data}. First move the folder with "
+                        + $"'mv -T {source} {home}.copy', which is instant. Then pass {home}.copy with --from."
                     : $"{source} is on a different disk than {home}. Copy it with 'cp -aT {source} {home}.copy', and then pass {home}.copy with --from."
             );
         }

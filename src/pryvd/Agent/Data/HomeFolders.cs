@@ -233,8 +233,12 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return marker?.Job >= assignment.HomeJob
             ? $"{folder} is on a disk that was restored from an old image, and newer data may exist. Continue {assignment.Instance} {(assignment.Standby is null ? "" : $"from its standby with 'pryvd component failover {assignment.Instance}', ")}"
                 + $"from its last backup with 'pryvd backup restore {assignment.Instance}', or from this data with 'pryvd component adopt {assignment.Instance} --from {folder}'."
-            : $"{folder} {(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {assignment.HomeJob} moved the data here")}. Restore the folder or mount its disk, and {assignment.Instance} continues; or use another folder on this node with "
-                + $"'pryvd component adopt {assignment.Instance} --from FOLDER', restore a backup with 'pryvd backup restore {assignment.Instance}', or start it empty with 'pryvd component forget-data {assignment.Instance}'.";
+            : $"{folder} "
+                + $"{(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {assignment.HomeJob} moved the data here")}. "
+                + $"Restore the folder or mount its disk, and {assignment.Instance} starts automatically. Alternatively, use "
+                + $"another folder on this node with 'pryvd component adopt {assignment.Instance} --from FOLDER', restore a "
+                + $"backup with 'pryvd backup restore {assignment.Instance}', or start it empty with "
+                + $"'pryvd component forget-data {assignment.Instance}'.";
     }
 
     /// <summary>Deletes the scratch folder of an instance that is no longer assigned to this node.</summary>
@@ -297,7 +301,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != assignment.Instance.ToString()))
         {
             throw new IOException(
-                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. It was not changed; move it away if {assignment.Instance} should run here."
+                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. The folder was not "
+                    + $"changed. Move it away if {assignment.Instance} should run on this node."
             );
         }
 
@@ -344,7 +349,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());
         return retired is null
             ? null
-            : $"{assignment.Instance}: its data folder contained files without a marker, which were moved to {retired}; 'pryvd data list' shows when they expire.";
+            : $"{assignment.Instance}: its data folder contained files without a marker file. They were moved to "
+                + $"{retired}; 'pryvd data list' shows when they expire.";
     }
 
     /// <summary>

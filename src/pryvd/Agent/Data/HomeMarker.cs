@@ -143,7 +143,7 @@ internal sealed partial record HomeMarker(
                 && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
                     is { ClusterId: not null, Instance: not null } marker
                 ? marker
-                : throw Damaged(path, "it is not a valid marker");
+                : throw Damaged(path, "the content is not a valid marker");
         }
         catch (JsonException damage)
         {
@@ -194,7 +194,8 @@ internal sealed partial record HomeMarker(
 
     private static IOException Damaged(string path, string reason) =>
         new(
-            $"The marker {path} cannot be read: {reason}. If the data next to it is intact, delete the marker and restore it from a backup; the instance does not start until then."
+            $"The marker {path} cannot be read: {reason}. The instance does not start until the marker is repaired. If "
+                + "the data in the folder is intact, replace the marker with one from a backup."
         );
 
     /// <summary>Numeric user id and group id.</summary>

@@ -87,7 +87,8 @@ internal sealed class OriginalOwners(string folder)
         {
             var top = ReadEntry(list)
                 ?? throw new IOException(
-                    $"{_list} is damaged. Change the owner of {folder} to the user that its program writes as, and delete the damaged file."
+                    $"{_list} is damaged. Change the owner of {folder} to the user that the instance runs as, and "
+                        + "delete the damaged file."
                 );
             DirectoryTree.ChownRecursive(folder, top.User, top.Group, CopiedHome.BackupSnapshotsOf(folder));
             var names = new SafeChown(folder, CopiedHome.BackupSnapshotsOf(folder));

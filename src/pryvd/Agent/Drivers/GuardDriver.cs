@@ -482,7 +482,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         {
             return new FreezeResult(
                 TimeSpan.Zero,
-                $"it is unknown whether the processes stayed frozen the whole time: {failure.Message}"
+                $"the processes may have resumed before the pause was over: {failure.Message}"
             );
         }
     }

@@ -86,8 +86,10 @@ internal static class ExecCommandBuilder
             run.Instance == assignment.Instance && run is { End: null, IsStarting: false, HasProcessExited: false }
         )
             ?? throw Errors.Conflict(
-                $"{assignment.Instance} is not running, so it has no container to run a program in. 'pryvd component explain {assignment.Instance.Parent}' shows why, and 'pryvd logs {assignment.Instance}' shows its last output."
-                    + $" After 'pryvd component stop {assignment.Instance.Component}', exec starts a fresh container with its image and data."
+                $"{assignment.Instance} is not running, so there is no container in which to run the program. "
+                    + $"'pryvd component explain {assignment.Instance.Parent}' shows why, and 'pryvd logs {assignment.Instance}' "
+                    + $"shows its last output. After 'pryvd component stop {assignment.Instance.Component}', 'pryvd exec' "
+                    + "starts a new container with the instance's image and data."
             );
 
         return InContainer((assignment.Instance, run.Run), request);

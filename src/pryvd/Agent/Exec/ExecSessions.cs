@@ -51,7 +51,8 @@ internal sealed class ExecSessions
                 throw new RpcException(
                     new Status(
                         StatusCode.ResourceExhausted,
-                        $"Operators are already running {MaxSessions} programs in instances of this node, which is the limit; exit some of them."
+                        $"Operators are already running {MaxSessions} programs in instances of this node, which is the "
+                            + "limit. Close some of these exec sessions."
                     )
                 );
             }
@@ -152,7 +153,7 @@ internal sealed class ExecSessions
         {
             if (waited >= PreviousShellTimeout)
             {
-                throw Errors.Conflict($"{instance} is stopped, and another exec session is using its data; end that one first.");
+                throw Errors.Conflict($"{instance} is stopped, and another exec session is using its data; close that session first.");
             }
 
             await Task.Delay(PollInterval, cancel);

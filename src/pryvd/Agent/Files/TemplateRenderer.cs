@@ -122,7 +122,7 @@ internal static partial class TemplateRenderer
     {
         var expressions = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();
         return expressions.Count == 0
-            ? "the template refers to a computed name that does not exist"
+            ? "the template builds a variable name that does not exist"
             : WithLineNumber(
                 template,
                 expressions[0],

@@ -37,7 +37,7 @@ internal static class HostCommand
         {
             if ((File.GetUnixFileMode(command[0]) & WritableByOthers) != 0)
             {
-                return ("", "can be written by others and is not run; change that with chmod go-w");
+                return ("", "is writable by other users and is not run; fix that with chmod go-w");
             }
 
             var outcome = await new BoundedCommand(command, Environment, "/")

@@ -23,7 +23,7 @@ internal static class ImageArchive
         var digits = name.EndsWith(JsonSuffix, StringComparison.Ordinal) ? name[..^JsonSuffix.Length] : name;
         return digits.Length == IdDigits && digits.All(char.IsAsciiHexDigitLower)
             ? $"sha256:{digits}"
-            : throw InvalidImage(path, "its manifest names no configuration");
+            : throw InvalidImage(path, "the archive's manifest names no configuration");
     }
 
     /// <summary>Returns the image's configuration.</summary>
@@ -53,7 +53,7 @@ internal static class ImageArchive
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException)
         {
-            throw InvalidImage(path, $"its configuration cannot be read: {damage.Message}");
+            throw InvalidImage(path, $"the image's configuration cannot be read: {damage.Message}");
         }
     }
 
@@ -103,7 +103,7 @@ internal static class ImageArchive
             }
         }
 
-        throw InvalidImage(path, $"it has no {name}");
+        throw InvalidImage(path, $"the archive has no {name}");
     }
 
     private static TarEntry? Next(TarReader archive, string path)
@@ -125,14 +125,14 @@ internal static class ImageArchive
             using var manifest = JsonDocument.Parse(content);
             if (manifest.RootElement.GetArrayLength() != 1)
             {
-                throw InvalidImage(path, $"it contains {manifest.RootElement.GetArrayLength()} images; save only one");
+                throw InvalidImage(path, $"the archive contains {manifest.RootElement.GetArrayLength()} images; save only one");
             }
 
             return read(manifest.RootElement[0]);
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            throw InvalidImage(path, $"its manifest cannot be read: {damage.Message}");
+            throw InvalidImage(path, $"the archive's manifest cannot be read: {damage.Message}");
         }
     }
 

@@ -63,7 +63,7 @@ internal sealed class ImageAssembler(ArtifactStore store)
         await AddStoredLayersAsync(digests, layers, cancel);
         if (digests.FirstOrDefault(digest => !layers.ContainsKey(digest)) is { } missing)
         {
-            throw new ArtifactException($"This node no longer has the layer {missing}. Run the command again to send it.");
+            throw new ArtifactException($"This node no longer has the layer {missing}. Run the command again to upload the layer.");
         }
 
         var (sha256, size) = await store.ImportAsync(part => WriteAsync(part, config, digests, layers, cancel));
@@ -81,7 +81,7 @@ internal sealed class ImageAssembler(ArtifactStore store)
         await using var content = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
         return Convert.ToHexStringLower(await SHA256.HashDataAsync(content, cancel)) == SavedImage.DigitsOf(digest)
             ? new FileRange(path, 0, new FileInfo(path).Length)
-            : throw new InvalidDataException($"The uploaded content is not that of the layer {digest}.");
+            : throw new InvalidDataException($"The uploaded content does not match the layer {digest}.");
     }
 
     /// <summary>

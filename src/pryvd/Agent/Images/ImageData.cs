@@ -48,7 +48,8 @@ internal static class ImageData
         catch (Exception failure) when (failure is InvalidDataException or EndOfStreamException or FormatException)
         {
             throw new ArtifactException(
-                $"The layers of the image cannot be read, so its data folders cannot be populated with the image's files: {failure.Message} Save it again with 'docker save', uncompressed or with gzip.",
+                "The layers of the image cannot be read, so the image's files cannot be copied into the data folders: "
+                    + $"{failure.Message} Save the image again with 'docker save', uncompressed or with gzip.",
                 true,
                 failure
             );
@@ -143,7 +144,7 @@ internal static class ImageData
         var first = buffered.ReadAsync().AsTask().GetAwaiter().GetResult().Buffer;
         if (first.FirstSpan is [0x28, 0xb5, 0x2f, 0xfd, ..])
         {
-            throw new InvalidDataException("they are compressed with zstd.");
+            throw new InvalidDataException("the layers are compressed with zstd.");
         }
 
         var isCompressed = first.FirstSpan is [GzipMagic, ..];

@@ -133,7 +133,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         catch (EngineException failure)
         {
             throw new EngineException(
-                $"it has no such image, and pulling from the registry failed: {failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}"
+                "the engine has no such image, and pulling from the registry failed: "
+                    + $"{failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}"
             );
         }
     }
@@ -144,7 +145,9 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     internal static string AdviceFor(string name, string reason) =>
         _authErrorKeywords.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
             ? $"Check the name. If the registry requires a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
-            : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
+            : "Check the name, and that this node can reach the registry. To work without a registry, run "
+                + $"'docker save -o image.tar {name}' on a machine that has the image. Then put the file next to the component file, and "
+                + "set 'image: ./image.tar'.";
 
     /// <summary>
     /// Returns the artifact that was exported earlier for an image, if there is one. Exporting the same image again might produce

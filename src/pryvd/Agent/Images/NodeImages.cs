@@ -264,7 +264,9 @@ internal sealed class NodeImages(string? enginePath)
             if (new DirectoryInfo(at).LinkTarget is { } elsewhere)
             {
                 throw new IOException(
-                    $"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere}, which may point outside the instance's data folder. Replace the link with a folder, or specify another folder under 'data'."
+                    $"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere} and may lead "
+                        + "outside the instance's data folder. Replace the link with a folder, or specify another folder "
+                        + "under 'data'."
                 );
             }
         }
@@ -281,7 +283,7 @@ internal sealed class NodeImages(string? enginePath)
             EngineProgress.EnsureSuccess(output);
             return engine.Find($"/images/{image.Id}/json")
                 ?? FindLoadedImage(engine, output)
-                ?? throw new EngineException($"the engine did not load it: {Model.Clip.To(output.Trim(), MaxErrorLength)}");
+                ?? throw new EngineException($"the engine did not load the image: {Model.Clip.To(output.Trim(), MaxErrorLength)}");
         }
         catch (EngineException failure) when (failure.Message.Contains(NoSpace, StringComparison.Ordinal))
         {
@@ -295,7 +297,8 @@ internal sealed class NodeImages(string? enginePath)
     {
         var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
         return new EngineException(
-            $"the disk of the container engine is full ({ExtractDiskError(output)}). The engine stores its images in {folder}; free some space there, and the node will retry."
+            $"the disk of the container engine is full ({ExtractDiskError(output)}). The engine stores its images in "
+                + $"{folder}; free space on that disk, and the node will retry."
         );
     }
 
@@ -332,7 +335,8 @@ internal sealed class NodeImages(string? enginePath)
         if (Text(image, "Architecture") is { Length: > 0 } architecture && architecture != own)
         {
             throw new EngineException(
-                $"it is for {architecture} processors, and this node has {own}. Keep {spec.Name} off this node with a constraint, or build it for {own}."
+                $"the image is for {architecture} processors, and this node has {own}. Keep {spec.Name} off this node "
+                    + $"with a constraint, or build the image for {own}."
             );
         }
     }

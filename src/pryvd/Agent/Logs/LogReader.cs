@@ -41,7 +41,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
         using var cursor = new OutputCursor(folder, after);
         if (cursor.IsLost)
         {
-            yield return Notice("lines may be missing here: their file was deleted by log rotation; the retained lines follow");
+            yield return Notice("lines may be missing here: log rotation has deleted their file; the remaining lines follow");
         }
         else if (after is null && tail > 0)
         {

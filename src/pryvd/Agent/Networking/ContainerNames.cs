@@ -152,7 +152,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             session.Context.Logger.LogWarning(
-                "{Instance} does not learn of new names in the private network: {Reason}",
+                "{Instance} cannot resolve new host names of the private network: {Reason}",
                 container.Instance,
                 failure.Message
             );

@@ -77,7 +77,7 @@ internal sealed class NetworkTools(IDriver driver, string folder)
             var error = exit switch
             {
                 0 => null,
-                null => $"it did not finish within {TimeoutMs / 1000} s",
+                null => $"the command did not finish within {TimeoutMs / 1000} s",
                 _ => firstLine.Length > 0 ? firstLine : $"exit code {exit}",
             };
             return (Encoding.UTF8.GetString(output.ToArray()), error);

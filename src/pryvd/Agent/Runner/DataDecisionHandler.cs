@@ -38,7 +38,7 @@ internal static class DataDecisionHandler
             if (IsUnverifiedHome(context, assignment, request.Adopt))
             {
                 context.Session.Context.Trust.Release(instance);
-                context.Session.Context.Logger.LogWarning("{Instance} starts from an unverified disk, as requested", instance);
+                context.Session.Context.Logger.LogWarning("{Instance} starts although this node's disk is not verified, as an operator requested", instance);
                 return (instance, reply);
             }
 
@@ -59,7 +59,7 @@ internal static class DataDecisionHandler
                     context.Leader,
                     context.Session,
                     assignment,
-                    "its data was given up",
+                    "the instance's data was abandoned",
                     cancel
                 );
                 reply.PutAside = context.Folders.ResetToEmpty(assignment) ?? "";
@@ -113,7 +113,7 @@ internal static class DataDecisionHandler
         }
 
         context.Folders.RequireAdoptable(assignment, folder, isHome);
-        await DataReports.RecordReplacementAsync(context.Leader, context.Session, assignment, "it adopted a folder", cancel);
+        await DataReports.RecordReplacementAsync(context.Leader, context.Session, assignment, "the instance adopted a folder", cancel);
         context.Folders.Adopt(assignment, folder, isHome, marker);
     }
 

@@ -58,7 +58,7 @@ internal sealed class RemovalDetector
                     UnixFileMode.UserRead | UnixFileMode.UserWrite
                 );
                 _session.Context.Logger.LogWarning(
-                    "All instances of this node stop, because the cluster may run them elsewhere: {Reason}",
+                    "All instances of this node stop, because the cluster may run them on other nodes: {Reason}",
                     denial
                 );
                 _confirmed.SetResult();

@@ -68,9 +68,9 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
                     retentionHours > 0
                         ? string.Create(
                             CultureInfo.InvariantCulture,
-                            $"It is deleted when this machine has run for {retentionHours - hours} more hours."
+                            $"The data is deleted when this machine has run for {retentionHours - hours} more hours."
                         )
-                        : "Delete it if it is not needed."
+                        : "Delete the data if it is not needed."
                 );
     }
 

@@ -161,7 +161,8 @@ internal sealed class RemovedUserCleaner(
 
     /// <summary>Tells the operator to delete user data manually, for a component without a 'delete' hook.</summary>
     public static string ManualDeletionMessage(Assignment assignment, IReadOnlyList<UserTombstone> users) =>
-        $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved away; {assignment.Instance.Component} has no delete hook, so delete that data manually";
+        $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved away. "
+            + $"{assignment.Instance.Component} has no delete hook, so you must delete that data manually";
 
     /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
     /// <param name="marker">The data's marker file, which records how old the data is. Null if the age is unknown.</param>
@@ -194,7 +195,8 @@ internal sealed class RemovedUserCleaner(
         if (marker is null)
         {
             return (
-                $"its age is unknown, and {(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster no longer records all users who were removed from {assignment.Instance}")}",
+                "the age of the data is unknown, and "
+                    + $"{(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster no longer records all users who were removed from {assignment.Instance}")}",
                 ""
             );
         }
@@ -202,7 +204,9 @@ internal sealed class RemovedUserCleaner(
         if (isForgotten && (marker.Given.Length == 0 || !canDelete || !canList))
         {
             return (
-                $"it is so old that the cluster no longer records which users were removed from {assignment.Instance} since then{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {assignment.Instance.Component} their data cannot be deleted before it serves")}",
+                "the data is so old that the cluster no longer records which users were removed from "
+                    + $"{assignment.Instance} since "
+                    + $"then{(canDelete && canList ? "" : $", and without the 'users' and 'delete' hooks of {assignment.Instance.Component} their data cannot be deleted before the instance serves requests")}",
                 ""
             );
         }
@@ -215,10 +219,13 @@ internal sealed class RemovedUserCleaner(
         return canDelete
             ? (
                 "",
-                $"it has no data of {FormatNames(reusedNames)}: the data under that name belongs to a previous owner of the name and will be deleted"
+                $"it has no data of {FormatNames(reusedNames)}: the data under that name belongs to a previous owner of "
+                    + "the name, and that data will be deleted"
             )
             : (
-                $"its data of {FormatNames(reusedNames)} belongs to a previous owner of the name, and {assignment.Instance.Component} has no delete hook to delete that data before it serves. Move these users to another instance or remove them first",
+                $"its data of {FormatNames(reusedNames)} belongs to a previous owner of the name. "
+                    + $"{assignment.Instance.Component} has no delete hook that could delete that data before the instance "
+                    + "serves requests. Move these users to another instance or remove them first",
                 ""
             );
     }
@@ -321,7 +328,9 @@ internal sealed class RemovedUserCleaner(
         if (homeUsers.IsNameReused(user))
         {
             logger.LogWarning(
-                "The data that {Instance} stores under the name {User} belongs to a removed user with the same name and is being deleted; anything that {User} has written there since is lost, unless a newer copy contains it",
+                "The data that {Instance} stores under the name {User} belongs to a removed user with the same name "
+                    + "and is being deleted. Anything that the current user {User} has written to this instance is lost, "
+                    + "unless a newer copy contains it",
                 assignment.Instance,
                 user.Name,
                 user.Name
@@ -345,7 +354,9 @@ internal sealed class RemovedUserCleaner(
     {
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.Users))
         {
-            return $"its data is so old that the cluster no longer records which users were removed since. Add the 'users' hook to the file of {assignment.Instance.Component} so that these users can be found, or restore a newer backup";
+            return "the data is so old that the cluster no longer records which users were removed since. Add the 'users' "
+                + $"hook to the file of {assignment.Instance.Component} so that these users can be found, or restore a newer "
+                + "backup";
         }
 
         return await new UserLister(hooks).ReadAsync(

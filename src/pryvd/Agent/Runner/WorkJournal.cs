@@ -67,7 +67,8 @@ internal sealed partial class WorkJournal(LocalStore store)
         catch (JsonException damage)
         {
             throw new StoreException(
-                $"This node's record of its work for jobs cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.",
+                $"The record of the job steps that this node has run cannot be read from local.db: {damage.Message} "
+                    + "Stop pryvd and its components, and move local.db away.",
                 damage
             );
         }

@@ -76,7 +76,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         Require(FileSystem.KindOf(paths.Homes) != FileSystemKind.Btrfs, $"{paths.Homes} is already on Btrfs.");
         Require(
             FileStat.FromPath(paths.Homes)!.IsFolder && MountTable.Read().FindIn(paths.Homes) is null,
-            $"{paths.Homes} is a link, or a file system is mounted at or in it. Move its content to a plain folder first."
+            $"{paths.Homes} is a link or a mount point, or contains a mount point. Move its content to a plain folder first."
         );
         Require(
             !ReadFstab().Split('\n').Any(MountsHomes),
@@ -84,8 +84,8 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         );
         Require(
             !Path.Exists(NewMount) && (device is not null || !Path.Exists(Storage)),
-            $"An earlier attempt has left {NewMount} or {paths.Homes}.img. The homes were not changed. "
-                + "Unmount and delete these, and try again."
+            $"An earlier attempt has left {NewMount} or {paths.Homes}.img behind. The homes were not changed. Unmount "
+                + "and delete the leftovers, and try again."
         );
         RequireUnused();
         CheckStorage();
@@ -281,8 +281,8 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
             var present = new TreeDiff(_ => { }, flushes.Flush, cancel).Run(root, copied, copied).Manifest;
             Require(
                 Manifests.Digest(present, ManifestDetail.Content) == Manifests.Digest(copy.Manifest, ManifestDetail.Content),
-                $"The copy differs from {paths.Homes}, which was not changed. "
-                    + "Make sure that nothing writes to it, and check the disk."
+                $"The copy differs from {paths.Homes}, which was not changed. Make sure that nothing writes to that "
+                    + "folder, and check the disk."
             );
         }
 

@@ -46,7 +46,7 @@ internal sealed class SnapshotBackup(
             }
         }
 
-        return (null, "files that had been unchanged for a long time were modified during the backup");
+        return (null, "files that were expected to stay unchanged were modified during the backup");
     }
 
     /// <summary>Backs up from a Btrfs snapshot, which is created instantly and needs no extra space.</summary>

@@ -190,7 +190,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 if (++tree._entries > tree._maxEntries)
                 {
                     throw new IOException(
-                        $"it has more than {tree._maxEntries} files, and this machine has too little memory to track that many"
+                        $"the folder has more than {tree._maxEntries} files, and this machine has too little memory to "
+                            + "track that many"
                     );
                 }
 
@@ -357,7 +358,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             if (tree._freeBytes < 0)
             {
                 throw new IOException(
-                    $"there is not enough space on its disk to copy the recently written files; {Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed"
+                    "there is not enough space on the disk to copy the recently written files; "
+                        + $"{Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed"
                 );
             }
         }

@@ -26,7 +26,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         {
             var (before, now) = (Existing.Record, Imported.Record);
             var consequence =
-                $"This project, from {now.Folder} on {now.Machine}, replaces it and gets its data. If it is another project, give it a name of its own with 'name:' at the top of the compose file.";
+                $"This project, from {now.Folder} on {now.Machine}, replaces the existing component and gets its data. "
+                    + "If this is a different project, give it a name of its own with 'name:' at the top of the compose file.";
             if (before.Folder.Length > 0)
             {
                 return (before.Machine, before.Folder) == (now.Machine, now.Folder)
@@ -51,8 +52,9 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         if (Imported.MissingData.Count > 0 && !withoutData)
         {
             throw CliException.Failed(
-                $"Nothing was changed, because services would not see the data that they see in compose:\n{string.Join('\n', Imported.MissingData)}",
-                "to go on without this data, add --without-data"
+                "Nothing was changed, because services would not see the data that they have in "
+                    + $"compose:\n{string.Join('\n', Imported.MissingData)}",
+                "to continue without this data, add --without-data"
             );
         }
 
@@ -114,7 +116,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         catch (JsonException damage)
         {
             throw CliException.Failed(
-                $"The variable {RecordKey} of {record.Scope}, which records where the project's data is, cannot be read: {damage.Message}",
+                $"The variable {RecordKey} of {record.Scope}, which records the location of the project's data, cannot "
+                    + $"be read: {damage.Message}",
                 $"restore it with 'pryvd var rollback {RecordKey} --scope {record.Scope}'"
             );
         }

@@ -47,7 +47,7 @@ internal sealed class BackupChoice
                 ?? throw new CliException(
                     ExitCode.NotFound,
                     $"No matching backup exists of {subject}.",
-                    $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete one"
+                    $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete backup"
                 );
     }
 

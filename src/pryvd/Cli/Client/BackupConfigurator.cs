@@ -71,7 +71,7 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
             await RollBackAsync(settings);
             throw CliException.Failed(
                 failure.Message,
-                $"if a repository was created there despite the error, its key is {repository.Environment[Repository.KeyVariable]}"
+                $"if the repository was created despite the error, its key is {repository.Environment[Repository.KeyVariable]}"
             );
         }
     }

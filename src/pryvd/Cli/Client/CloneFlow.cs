@@ -15,7 +15,7 @@ internal sealed class CloneFlow(Call call, bool yes)
     public static Option<bool> NoIsolation() =>
         new("--no-isolation")
         {
-            Description = "Let the clone open connections and write outside its folders, as the original does",
+            Description = "Let the clone open connections and write outside its folders, like the original component",
         };
 
     /// <summary>Checks the request. If the clone cannot be isolated, asks whether it may run without isolation.</summary>

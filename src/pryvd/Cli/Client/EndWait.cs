@@ -33,7 +33,7 @@ internal sealed class EndWait(Call call, string name)
             return remaining is not null && _deadline.IsExpired
                 ? throw CliException.Failed(
                     $"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(remaining)}.",
-                    "the cluster keeps stopping it; --timeout waits longer, --detach does not wait"
+                    "the cluster keeps stopping the component; --timeout waits longer, --detach does not wait"
                 )
                 : Task.FromResult(remaining is null);
         });

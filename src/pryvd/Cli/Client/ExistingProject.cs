@@ -52,7 +52,9 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         {
             Report.Note(
                 call.Terminal,
-                $"no cluster was contacted. If {project.Name} already runs in a cluster, compare folder names such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this file: a folder with a different name starts empty."
+                $"no cluster was contacted. If {project.Name} already runs in a cluster, compare folder names such as "
+                    + $"{folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this file. A folder "
+                    + "with a different name starts empty."
             );
         }
 

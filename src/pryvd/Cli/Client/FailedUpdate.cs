@@ -46,14 +46,14 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         [
             $"Version {versions[cause.Name]} of {cause.Name} failed and {(unfinished is null ? "was" : "is being")} rolled back "
                 + $"automatically: {Sentence.WithPeriod(cause.Update.Reason)}",
-            others.Count > 0 ? $"Rolled back with it: {string.Join(", ", others)}." : "",
-            kept.Count > 0 ? $"Left as applied: {string.Join(", ", kept)}." : "",
+            others.Count > 0 ? $"Also rolled back: {string.Join(", ", others)}." : "",
+            kept.Count > 0 ? $"Not rolled back: {string.Join(", ", kept)}." : "",
             unfinished is null ? "" : $"The rollback of {unfinished.Name} has not finished.",
         ];
         return CliException.Failed(
             string.Join(' ', sentences.Where(sentence => sentence.Length > 0)),
-            $"'pryvd component history {cause.Name}' shows the versions, 'pryvd logs {cause.Name}' the output of the instances; "
-                + "then apply a corrected file"
+            $"'pryvd component history {cause.Name}' shows the versions, and 'pryvd logs {cause.Name}' shows the output "
+                + "of the instances; then apply a corrected file"
         );
     }
 

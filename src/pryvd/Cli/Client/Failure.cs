@@ -55,7 +55,7 @@ internal static class Failure
             _ when ConnectionFailure.Is(failure) && connection.Host is { } host => CliException
                 .Failed(
                     $"The daemon on {host} does not answer, or the connection to it was lost.",
-                    $"see whether 'ssh {host} pryvd status' works; the user there must be root or in the group pryvd"
+                    $"see whether 'ssh {host} pryvd status' works; the ssh user must be root or in the group pryvd"
                 )
                 .WithCode(ErrorCodes.DaemonUnreachable),
             _ when ConnectionFailure.Is(failure) => FromSocketError(connection.Socket, connection.Probe()),
@@ -126,7 +126,7 @@ internal static class Failure
             ),
             SocketError.AddressNotAvailable => CliException.Failed(
                 $"No daemon runs here: there is no socket at {socket}.",
-                $"{StartHint(socket)}, or name another socket with --socket"
+                $"{StartHint(socket)}, or specify another socket with --socket"
             ),
             SocketError.ConnectionRefused => CliException.Failed(
                 $"No daemon answers at {socket}: the socket exists, but nothing is listening; the daemon has stopped or crashed.",
@@ -146,7 +146,7 @@ internal static class Failure
     private static string StartHint(string socket) =>
         IsService(socket)
             ? "start it with 'systemctl start pryvd'"
-            : "start it again as it was started ('pryvd run', 'pryvd dev')";
+            : "start the daemon again with the same command as before ('pryvd run', 'pryvd dev')";
 
     private static bool IsService(string socket) =>
         socket == DaemonOptions.DefaultSocket && Directory.Exists("/run/systemd/system");

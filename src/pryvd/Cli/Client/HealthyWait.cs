@@ -197,7 +197,8 @@ internal sealed class HealthyWait(Call call)
         return _halted is { IsExpired: true }
             ? throw CliException.Failed(
                 $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
-                $"'pryvd component explain {halted!.Split(' ')[0]}' shows why and shows its last output; then apply a corrected file"
+                $"'pryvd component explain {halted!.Split(' ')[0]}' shows the reason and the instance's last output; "
+                    + "then apply a corrected file"
             )
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
     }
@@ -224,11 +225,13 @@ internal sealed class HealthyWait(Call call)
             throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked
                 ? CliException.Failed(
                     $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
-                    $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows every node"
+                    $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows the "
+                        + "obstacle on each node"
                 )
                 : CliException.Failed(
                     $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
-                    $"'pryvd component explain {missing[0].Id}' shows why and shows its last output; {(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' retries it" : "the cluster keeps retrying")}"
+                    $"'pryvd component explain {missing[0].Id}' shows the reason and the instance's last output; "
+                        + $"{(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' retries it" : "the cluster keeps retrying")}"
                 );
         }
     }
@@ -238,7 +241,9 @@ internal sealed class HealthyWait(Call call)
     private CliException TimedOut(List<Component> components, List<Instance> missing) =>
         CliException.Failed(
             $"{ErrorPrefix}{(call.Timeout is { } timeout ? $"after {DurationText.Format(timeout)}" : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
-            $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it waits for, --timeout waits longer, --detach does not wait"
+            "the cluster keeps trying; "
+                + $"'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it is waiting for, "
+                + "--timeout waits longer, --detach does not wait"
         );
 
     private string Names(List<Instance> missing) =>

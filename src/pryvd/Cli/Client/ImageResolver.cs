@@ -98,7 +98,7 @@ internal sealed class ImageResolver(Call call)
             }
             catch (RpcException failure) when (failure.StatusCode == StatusCode.ResourceExhausted)
             {
-                Report.Note(call.Terminal, $"the node could not get {name}, so the image of this machine is used.");
+                Report.Note(call.Terminal, $"the node could not get {name}, so the image on this machine is used.");
             }
         }
 

@@ -55,7 +55,7 @@ internal sealed class LocalEngine(Call call, string program)
         return image
             ?? throw CliException.Failed(
                 $"{Name} could not build {string.Join(", ", names)} (exit code {code}). Nothing was changed in the cluster.",
-                "see the output above; --no-build uses the images that exist"
+                "see the output above; --no-build uses the existing images"
             );
     }
 

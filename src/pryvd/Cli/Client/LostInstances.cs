@@ -92,7 +92,7 @@ internal sealed class LostInstances(Call call)
             ? ExitCode.Done
             : throw CliException.Failed(
                 string.Join(" ", _failures),
-                "'pryvd component explain INSTANCE' shows other ways to recover it"
+                "'pryvd component explain INSTANCE' shows other ways to recover an instance"
             );
     }
 
@@ -124,7 +124,8 @@ internal sealed class LostInstances(Call call)
 
         Report.Note(
             call.Terminal,
-            $"{node} is treated as a folder, not a node, because {subject} still has its data; 'pryvd component move {subject} --to {node}' moves it to the node."
+            $"{node} is treated as a folder, not a node, because {subject} still has its data. To move the instance to "
+                + $"that node, run 'pryvd component move {subject} --to {node}'."
         );
         return false;
     }
@@ -134,7 +135,7 @@ internal sealed class LostInstances(Call call)
     /// </summary>
     public static async Task<string> WrittenSince(Call call, string subject) =>
         await Find(call, subject) is not { } lost
-            ? "Data written since the backup is set aside for a day."
+            ? "Data written since the backup is kept in a separate copy for a day."
             : $"Data written since the backup is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
 
     /// <summary>

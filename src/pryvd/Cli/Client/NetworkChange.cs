@@ -46,7 +46,7 @@ internal static class NetworkChange
     {
         var ports = plan.Ports.Select(port => $"{port.Instance} {port.Name}: {NetworkText.NumberOf(port)} on {port.Node}");
         var heading = enables
-            ? "These ports close, except within the private network. To keep one open, give it 'public: true' first:"
+            ? "These ports close, except within the private network. To keep a port open, give it 'public: true' first:"
             : "These ports open on the addresses of their nodes:";
         string[] names = enables ? [] : ["Names such as NAME.internal stop working, and traffic is no longer encrypted."];
         return Section(heading, [.. ports])

@@ -106,9 +106,10 @@ internal sealed class PointInTime(Call call)
         var oldest = candidates.Where(copy => copy.Instance == instance).MinBy(copy => copy.TimeMs);
         var reason = oldest switch
         {
-            null => "It has no history and no backup.",
-            _ when oldest.TimeMs > timeMs => $"The oldest is from {call.Output.Time(oldest.TimeMs)}.",
-            _ => $"Its data was replaced at {call.Output.Time(reply.ReplacedMs[instance])}, after the last copy.",
+            null => "The instance has no history and no backup.",
+            _ when oldest.TimeMs > timeMs => $"The oldest copy is from {call.Output.Time(oldest.TimeMs)}.",
+            _ => $"The instance's data was replaced at {call.Output.Time(reply.ReplacedMs[instance])}, after the last copy "
+                + "was made.",
         };
         return new CliException(
             ExitCode.NotFound,

@@ -33,7 +33,8 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         {
             throw CliException.Failed(
                 $"{path} is {(UnitFiles.IsUnit(text) ? "a systemd unit" : "a crontab")}, and only compose projects can be taken over.",
-                $"'pryvd component import {path}' converts it to a component, and docs/import.md explains how to migrate its data"
+                $"'pryvd component import {path}' converts the file to a component, and docs/import.md explains how to "
+                    + "migrate its data"
             );
         }
 
@@ -128,7 +129,9 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             ? completed
             : throw CliException.Failed(
                 $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the project's containers do not show what {(unset.Count == 1 ? "it was" : "they were")} when the project started. Nothing was stopped.",
-                $"sudo drops exported variables: repeat this with 'sudo --preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the file .env beside the compose file (NAME= for an empty value)"
+                "sudo drops exported variables. Run the command again with 'sudo "
+                    + $"--preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the "
+                    + "file .env beside the compose file (NAME= for an empty value)"
             );
     }
 
@@ -151,7 +154,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),
             ([{ Count: 1, Replicas: 1, KeepsData: true } spec], _) => spec,
             _ => throw CliException.Failed(
-                "A project can only be replaced by a single component with one instance and persistent data.",
+                "A project can only be replaced by a single component that has one instance and keeps its data.",
                 "see 'count', 'replicas' and 'home' in the file"
             ),
         };

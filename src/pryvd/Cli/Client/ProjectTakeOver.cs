@@ -40,7 +40,7 @@ internal sealed class ProjectTakeOver : IDisposable
         {
             throw CliException.Usage(
                 $"A take-over must run on the machine that runs the project, but this command is connected to {host}.",
-                "log in there, and run the command without --context"
+                "log in to that machine, and run the command without --context"
             );
         }
 

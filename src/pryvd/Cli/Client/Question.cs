@@ -18,7 +18,7 @@ internal static class Question
         if (!call.Terminal.CanPrompt)
         {
             throw CliException.Usage(
-                $"{what} This needs confirmation, and there is no terminal to ask on.",
+                $"{what} This needs confirmation, but there is no terminal on which to ask.",
                 "add --yes when you are sure"
             );
         }

@@ -95,10 +95,11 @@ internal sealed class RestartWait(Call call, string name)
 
     private CliException Halted(Component now, Instance? missing)
     {
-        var what = missing is null ? now.Update?.Detail ?? "its state is unknown" : ComponentFormatter.Missing(missing);
+        var what = missing is null ? now.Update?.Detail ?? "the instance's state is unknown" : ComponentFormatter.Missing(missing);
         return CliException.Failed(
             $"The restart of {name} is halted, because {(_step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "")}",
-            $"'pryvd component explain {what.Split(' ')[0]}' shows why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart"
+            $"'pryvd component explain {what.Split(' ')[0]}' shows why; the other instances restart when this one is "
+                + $"healthy, and 'pryvd component pause {name}' pauses the restart"
         );
     }
 }

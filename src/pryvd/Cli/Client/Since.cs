@@ -81,7 +81,7 @@ internal static class Since
             : throw new CliException(
                 ExitCode.NotFound,
                 $"There is no event at {value} or after it.",
-                "'pryvd event list' shows the newest, with their positions"
+                "'pryvd event list' shows the newest events, with their positions"
             );
     }
 

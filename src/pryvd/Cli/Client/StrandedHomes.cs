@@ -38,11 +38,14 @@ internal sealed class StrandedHomes
     private string HomesWarning =>
         Lost.Count == 0
             ? ""
-            : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {LastBackupTime(instance)})")])} {(Lost.Count == 1 ? "loses its" : "lose their")} data: it stays in that machine's data folder, in homes/, and no other node takes it over. "
+            : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {LastBackupTime(instance)})")])} "
+                + $"{(Lost.Count == 1 ? "loses its" : "lose their")} data: the data stays in that machine's data folder, in "
+                + "homes/, and is not copied to another node. "
                 + (
                     IsUnresponsive
                         ? "Data that was not backed up exists only on that machine's disk."
-                        : $"'pryvd component move {Lost[0].Id}' moves it to another node first, and 'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' saves it."
+                        : $"'pryvd component move {Lost[0].Id}' moves the instance to another node first, and "
+                            + $"'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' backs it up."
                 );
 
     /// <summary>Describes how to recover the instances after the node was removed. Starts with a space.</summary>
@@ -73,7 +76,8 @@ internal sealed class StrandedHomes
             var noData = $" {Names} {(Lost.Count == 1 ? "has" : "have")} no data now";
             return Lost.Any(instance => instance.SavedMs > 0)
                 ? $"{noData}: 'pryvd backup restore --lost' restores the last backups on other nodes."
-                : $"{noData}, and there is no backup: 'pryvd component explain {Lost[0].Id}' shows how to recover it.";
+                : $"{noData}, and there is no backup: 'pryvd component explain {Lost[0].Id}' shows how to recover the "
+                    + "instance.";
         }
     }
 

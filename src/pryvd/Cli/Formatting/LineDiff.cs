@@ -29,7 +29,7 @@ internal static class LineDiff
         }
 
         var lines = text.Split('\n');
-        return text.EndsWith('\n') ? lines[..^1] : [.. lines[..^1], $"{lines[^1]} (without an end of line)"];
+        return text.EndsWith('\n') ? lines[..^1] : [.. lines[..^1], $"{lines[^1]} (no newline at end of file)"];
     }
 
     private static IEnumerable<(char Sign, string Text)> Compared(string[] old, string[] now)

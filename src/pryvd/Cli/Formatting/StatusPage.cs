@@ -63,7 +63,7 @@ internal sealed class StatusPage(Terminal terminal)
                 return;
             }
 
-            Line("  Start the missing members again. Only if a majority is lost for good: 'pryvd raft recover' on the");
+            Line("  Start the missing members again. Only if a majority is permanently lost, run 'pryvd raft recover' on the");
             Line("  surviving node with the newest log (the command shows the node's last log entry and asks for confirmation).");
         }
         else if (status.State != "new" && status.Leader == "")

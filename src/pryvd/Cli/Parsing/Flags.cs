@@ -26,7 +26,7 @@ internal static class Flags
     public static Option<long?> IfVersion() =>
         new("--if-version")
         {
-            Description = "Only if the variable has this version; 0: only if it does not exist",
+            Description = "Only if the variable has this version; 0 means that it must not exist",
             HelpName = "V",
             Validators = { result => Check(result, ValidateVersion) },
         };

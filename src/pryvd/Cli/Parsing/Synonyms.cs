@@ -127,11 +127,13 @@ internal static class Synonyms
         ),
         (
             "cp|copy",
-            "'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance, 'pryvd exec core/0 tar -c FOLDER > FILE' a folder"
+            "'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance, and "
+                + "'pryvd exec core/0 tar -c FOLDER > FILE' copies a folder"
         ),
         (
             "volume|volumes",
-            "an instance keeps its data on its node; 'pryvd component show COMPONENT' names the node, 'pryvd component move core/0' moves the data to another"
+            "an instance keeps its data on its node; 'pryvd component show COMPONENT' shows the node, and "
+                + "'pryvd component move core/0' moves the data to another node"
         ),
         ("port-forward|proxy|expose|port", "'pryvd route list' shows the addresses of healthy instances"),
         ("edit|patch", "change the component's file, then 'pryvd component apply FILE'"),

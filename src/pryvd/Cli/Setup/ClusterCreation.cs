@@ -66,7 +66,8 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         {
             setup.AddProblem(
                 node.Machine.Host,
-                $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there first."
+                $"the machine is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' on that "
+                    + "machine first."
             );
         }
 
@@ -78,8 +79,8 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
             {
                 setup.AddProblem(
                     name,
-                    $"a context with this name leads to {saved}. Add machines to that cluster with 'pryvd node add', "
-                        + $"choose another name, or run 'pryvd context remove {name}'."
+                    $"a context with this name already points to {saved}. Add machines to that cluster with "
+                        + $"'pryvd node add', choose another name, or run 'pryvd context remove {name}'."
                 );
             }
         }
@@ -97,7 +98,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
             await first.Machine.RunAsync("create the cluster", $"pryvd init --cluster {ShellQuote.Quote(name)} >/dev/null");
         }
 
-        return await ClusterIdAsync(first) ?? throw CliException.Failed($"{first.Machine.Host} is in no cluster after init.");
+        return await ClusterIdAsync(first) ?? throw CliException.Failed($"{first.Machine.Host} is still not in a cluster after 'pryvd init'.");
     }
 
     /// <summary>

@@ -47,13 +47,14 @@ internal static partial class MachineChecks
         if (machine.ClockOffset.Duration() > MaxClockOffset)
         {
             var direction = machine.ClockOffset > TimeSpan.Zero ? "ahead of" : "behind";
-            yield return $"its clock is {DurationText.Format(machine.ClockOffset.Duration())} {direction} the clock of this "
-                + "computer. Correct the wrong clock, for example with 'timedatectl set-ntp true'.";
+            yield return $"the machine's clock is {DurationText.Format(machine.ClockOffset.Duration())} {direction} the clock of "
+                + "this computer. Correct the wrong clock, for example with 'timedatectl set-ntp true'.";
         }
 
         if (!Names.IsName(machine.NodeName) || machine.NodeName == "localhost")
         {
-            yield return $"the host name '{machine.NodeName}' cannot name a node. Set one with 'hostnamectl set-hostname NAME'.";
+            yield return $"the host name '{machine.NodeName}' cannot name a node. Set another with 'hostnamectl set-hostname "
+                + "NAME'.";
         }
 
         if (machine.FreeBytes < MinFreeBytes && !machine.IsPryvdInstalled)
@@ -63,17 +64,17 @@ internal static partial class MachineChecks
 
         if (machine.IsPeerPortTaken && !machine.Has("pryvd"))
         {
-            yield return $"another program listens on port {DaemonOptions.DefaultPeerPort}; 'ss -ltnp' shows which.";
+            yield return $"another program listens on port {DaemonOptions.DefaultPeerPort}; 'ss -ltnp' shows which one.";
         }
 
         if (machine.HasIdentity && !machine.IsDaemonRunning)
         {
-            yield return "it has the data of a node in /var/lib/pryvd, but no daemon answers. See 'systemctl status pryvd'.";
+            yield return "the machine has the data of a node in /var/lib/pryvd, but no daemon answers. See 'systemctl status pryvd'.";
         }
 
         if (machine.Addresses.Count == 0)
         {
-            yield return "it has no IPv4 address. Set up machines that have only IPv6 with 'pryvd init' and 'pryvd join'.";
+            yield return "the machine has no IPv4 address. Set up machines that have only IPv6 with 'pryvd init' and 'pryvd join'.";
         }
     }
 

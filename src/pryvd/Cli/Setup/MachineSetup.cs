@@ -15,7 +15,7 @@ namespace Pryvd.Cli.Setup;
 /// </summary>
 internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposable
 {
-    public const string RunAgain = "fix the problem and run the same command again; it continues where it stopped";
+    public const string RunAgain = "fix the problem and run the same command again; the setup continues where it stopped";
 
     private const int MaxPasswordAttempts = 3;
 
@@ -184,7 +184,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         AddProblem(
             host,
             address is null
-                ? $"it has no address of its own at which {Lines.Names(blocked)} could reach it."
+                ? $"the machine has no address of its own that {Lines.Names(blocked)} could reach."
                 : $"{address} cannot be reached from {Lines.Names(blocked)}. Open TCP port {address.Port} between the machines, "
                     + "in their firewalls and at the provider."
         );

@@ -12,7 +12,7 @@ internal sealed class SetupOptions
     public Argument<string[]> Machines { get; } =
         new("MACHINE")
         {
-            Description = "[USER@]HOST[:PORT], as for ssh; the user is root or may use sudo",
+            Description = "[USER@]HOST[:PORT], as for ssh; the user must be root or be able to use sudo",
             Arity = ArgumentArity.OneOrMore,
         };
 

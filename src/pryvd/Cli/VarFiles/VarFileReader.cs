@@ -94,7 +94,8 @@ internal sealed class VarFileReader(string yaml)
         {
             throw ErrorAt(
                 key.Start,
-                $"'{key.Value}' is a masked secret: {VarFile.Mask} is not its value. Export with --reveal, write the value, or leave the line out (the secret stays as it is)."
+                $"'{key.Value}' is a masked secret: {VarFile.Mask} is not its value. Export with --reveal, write the "
+                    + "real value, or omit the line to leave the secret unchanged."
             );
         }
 

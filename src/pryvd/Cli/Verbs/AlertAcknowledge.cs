@@ -18,7 +18,7 @@ internal static class AlertAcknowledge
         var all = new Option<bool>("--all") { Description = "Acknowledge all data losses and all incidents that have ended" };
         var verb = new Verb(
             "acknowledge",
-            "Confirm that you have seen a data loss or an incident that has ended, and remove it from the status",
+            "Acknowledge a data loss or a past incident, which removes it from the status",
             "pryvd alert acknowledge db/0",
             "pryvd alert acknowledge --all"
         )

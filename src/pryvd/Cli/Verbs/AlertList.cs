@@ -13,7 +13,7 @@ internal static class AlertList
         var all = new Option<bool>("--all") { Description = "Also list the alerts that ended within the last 30 days" };
         return new Verb(
             "list",
-            "List the alerts, the worst first, each with its effect and the next command",
+            "List the alerts, the most severe first, each with its impact and a suggested command",
             "pryvd alert list",
             "pryvd alert list --all -o json"
         )

@@ -26,7 +26,8 @@ internal static class BackupForget
         var cluster = new Option<string>("--cluster")
         {
             Description =
-                "Backups of another cluster in the same location, as 'pryvd backup list' names it [default: this cluster]",
+                "Select another cluster's backups in the same location, by the name that 'pryvd backup list' shows "
+                    + "[default: this cluster]",
             HelpName = "CLUSTER",
         };
         var yes = Flags.Yes();
@@ -69,7 +70,8 @@ internal static class BackupForget
             {
                 Report.Note(
                     call.Terminal,
-                    $"other clusters also have backups in this location, which are not deleted: {string.Join(", ", stored.Where(copy => copy.Cluster != own).GroupBy(copy => copy.Cluster).Select(group => $"{group.Key} has {group.Count()}"))}."
+                    "the backups of other clusters in this location are not deleted: "
+                        + $"{string.Join(", ", stored.Where(copy => copy.Cluster != own).GroupBy(copy => copy.Cluster).Select(group => $"{group.Key} has {group.Count()}"))}."
                 );
             }
 
@@ -96,7 +98,7 @@ internal static class BackupForget
             if (id is "" || (id is not null && chosen.Count > 1))
             {
                 throw CliException.Usage(
-                    $"--from '{id}' matches {Count(chosen.Count)}, but must be the id of exactly one; nothing was deleted.",
+                    $"--from '{id}' matches {Count(chosen.Count)}, but must match exactly one backup; nothing was deleted.",
                     "'pryvd backup list' shows the ids"
                 );
             }

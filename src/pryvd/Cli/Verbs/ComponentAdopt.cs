@@ -14,13 +14,17 @@ internal static class ComponentAdopt
         var from = new Option<string>("--from")
         {
             Description =
-                "Folder to move into the instance's home; both must be on the same disk. With NODE:, the folder is on another node, which then hosts the instance. homes/... is relative to the node's data folder",
+                "Folder to move into the instance's home, which must be on the same disk. Write NODE:FOLDER for a "
+                    + "folder on another node; the instance then moves to that node. A path that starts with homes/ is "
+                    + "relative to the node's data folder",
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };
         var asOf = Since.TimeOption(
             "--as-of",
-            "Time at which the folder's data was current. Needed if the marker file is missing and users were removed from the instance: users removed after that time are deleted from the data before the instance serves requests"
+            "Time at which the folder's data was current. Needed if the marker file is missing and users were removed "
+                + "from the instance. The data of users removed after that time is deleted before the instance serves "
+                + "requests"
         );
         return new Verb(
             "adopt",

@@ -10,7 +10,7 @@ internal static class ComponentApply
     {
         var files = ComponentArguments.Files();
         var ifVersion = Flags.IfVersion();
-        ifVersion.Description = "Apply a single component only if it has this version; 0: only if it does not exist";
+        ifVersion.Description = "Apply a single component only if it has this version; 0 means that it must not exist";
         var detach = ComponentArguments.Detach();
         var pull = new Option<bool>("--pull")
         {
@@ -19,13 +19,13 @@ internal static class ComponentApply
         var noBuild = ComponentArguments.NoBuild();
         var withoutData = new Option<bool>("--without-data")
         {
-            Description = "Apply a compose project even if a service would not see data that it sees in compose",
+            Description = "Apply a compose project even if a service would not see the data that it has in compose",
         };
         var rehearsal = new RehearsalOptions();
         var yes = Flags.Yes();
         return new Verb(
             "apply",
-            "Apply component files to the cluster, all or nothing",
+            "Apply component files to the cluster; if one is rejected, none is applied",
             "pryvd component apply core.yaml registry.yaml",
             "pryvd component apply core.yaml --yes --timeout 2m",
             "pryvd component apply compose.yaml",

@@ -20,7 +20,7 @@ internal static class ComponentArguments
     public static Argument<string> Target() => new("TARGET") { Description = "A component (core) or an instance (core/0)" };
 
     public static Option<bool> NoBuild() =>
-        new("--no-build") { Description = "Do not build the images of a compose file; use the images that exist" };
+        new("--no-build") { Description = "Do not build the images of a compose file; use the existing images" };
 
     public static Option<bool> Detach() =>
         new("--detach") { Description = "Do not wait until all instances are healthy [default: wait 5m, or --timeout]" };

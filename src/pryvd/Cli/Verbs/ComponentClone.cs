@@ -17,7 +17,8 @@ internal static class ComponentClone
         var (noIsolation, detach, yes) = (CloneFlow.NoIsolation(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(
             "clone",
-            "Start a copy of a component with its data. It has no routes, schedule or backups, and cannot open connections",
+            "Start a copy of a component with its data. The copy has no routes, schedule or backups, and cannot open "
+                + "connections",
             "pryvd component clone shop shop-test",
             "pryvd component clone shop shop-before --at '2 hours ago'"
         )

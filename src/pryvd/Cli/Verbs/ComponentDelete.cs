@@ -15,7 +15,7 @@ internal static class ComponentDelete
         ifVersion.Description = "Only if the component has this version";
         var purge = new Option<bool>("--purge")
         {
-            Description = "Also delete its data immediately, even of a component that was deleted earlier; this cannot be undone",
+            Description = "Also delete its data immediately, even if the component was deleted earlier. This cannot be undone",
         };
         var detach = new Option<bool>("--detach")
         {
@@ -24,7 +24,7 @@ internal static class ComponentDelete
         var yes = Flags.Yes();
         return new Verb(
             "delete",
-            "Stop and remove all instances of a component, then the component; for a week, 'component rollback' restores it with its data",
+            "Stop and delete a component with all its instances. For a week, 'component rollback' can restore it with its data",
             "pryvd component delete core",
             "pryvd component delete core --purge"
         )
@@ -78,7 +78,8 @@ internal static class ComponentDelete
                 JsonViews.Write(reply),
                 isPurge
                     ? $"{Visible.Sanitize(component)} is being deleted with all its data."
-                    : $"{Visible.Sanitize(component)} is being deleted; it is gone when 'pryvd component list' no longer shows it."
+                    : $"{Visible.Sanitize(component)} is being deleted; the deletion is complete when "
+                        + "'pryvd component list' no longer shows it."
             );
             if (isPurge && reply.Notes.Count == 0)
             {

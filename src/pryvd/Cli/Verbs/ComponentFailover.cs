@@ -21,7 +21,7 @@ internal static class ComponentFailover
         var detach = JobStart.Detach();
         return new Verb(
             "failover",
-            "Fail over an instance whose machine is lost to its standby. Writes since the standby's last update are lost",
+            "Fail an instance over to its standby after its machine was lost. Writes since the standby's last update are lost",
             "pryvd component failover core/0",
             "pryvd component failover core/0 --machine-off --yes"
         )
@@ -65,12 +65,13 @@ internal static class ComponentFailover
         if (standby is { Replaced: true })
         {
             age +=
-                ". That copy is from before the data was replaced by a restore, rollback, adopt or forget-data, "
-                + "so the replaced data comes back";
+                ". The standby is older than the last restore, rollback, adopt or forget-data, so the data that was "
+                    + "replaced then comes back";
         }
 
         return standby is null
             ? $"{Visible.Sanitize(name)} has no standby to fail over to."
-            : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. Later writes are lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both may write: confirm only when it is off." : "")}";
+            : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. Later writes are "
+                + $"lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both machines may accept writes. Confirm only when it is off." : "")}";
     }
 }

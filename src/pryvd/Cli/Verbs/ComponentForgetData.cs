@@ -15,7 +15,8 @@ internal static class ComponentForgetData
         var to = new Option<string>("--to")
         {
             Description =
-                "Name of the target node [default: its current node or, if that was removed, one that the cluster chooses]",
+                "Name of the target node [default: the instance's current node; if that node was removed, the cluster "
+                    + "chooses one]",
             HelpName = "NODE",
         };
         return new Verb(

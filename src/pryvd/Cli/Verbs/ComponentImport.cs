@@ -110,7 +110,7 @@ internal static class ComponentImport
         {
             throw CliException.Failed(
                 "There are no separate secrets to import from a crontab.",
-                "without --secrets this command creates components that contain all its variables"
+                "without --secrets, this command creates components that contain all variables of the crontab"
             );
         }
 

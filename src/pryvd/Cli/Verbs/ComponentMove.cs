@@ -19,7 +19,7 @@ internal static class ComponentMove
         var limit = Flags.Rate("--limit", "Copy no faster than this, for example 50MiB/s [default: as fast as possible]");
         var keep = Flags.Duration(
             "--keep",
-            "How long the previous node keeps the data, under another name [default: 1d]",
+            "How long the previous node keeps its old copy of the data [default: 1d]",
             isOptional: true
         );
         var verify = new Option<bool>("--verify")

@@ -10,7 +10,7 @@ internal static class ComponentPromote
         var name = ComponentArguments.Name();
         return new Verb(
             "promote",
-            "Continue an update past a waiting canary, without waiting for each instance to stay healthy",
+            "Approve the canary of an update, and update the other instances without waiting for each to stay healthy",
             "pryvd component promote core"
         )
         {
@@ -23,7 +23,7 @@ internal static class ComponentPromote
                 call.Value(name),
                 "promote",
                 before is { Update.State: "paused", Name: var paused }
-                    ? $"is promoted, but paused: it continues after 'pryvd component resume {paused}'"
+                    ? $"is promoted, but paused: the update continues after 'pryvd component resume {paused}'"
                     : "continues with its new version"
             );
         });

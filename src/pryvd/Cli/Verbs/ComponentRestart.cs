@@ -77,7 +77,7 @@ internal static class ComponentRestart
                     name,
                     Change,
                     "is unreachable",
-                    $"it restarts when its node is back, and 'pryvd component explain {name}' shows what is wrong"
+                    $"the instance restarts when its node is back, and 'pryvd component explain {name}' shows what is wrong"
                 )
                 : ComponentChange.Run(call, name, Change, Outcome)
         );
@@ -95,7 +95,7 @@ internal static class ComponentRestart
                 name,
                 Change,
                 "runs now",
-                $"'pryvd component trigger {name}' also waits until it has finished"
+                $"'pryvd component trigger {name}' also waits until the run has finished"
             );
             return;
         }
@@ -127,11 +127,11 @@ internal static class ComponentRestart
         {
             var reason = instance switch
             {
-                { Node: "" } => "it has no node yet",
+                { Node: "" } => "the instance has no node yet",
                 { Wanted: true } => instance.Detail,
                 _ => "it is stopped",
             };
-            Report.Note(call.Terminal, $"{instance.Id} is left out: {reason}.");
+            Report.Note(call.Terminal, $"{instance.Id} is skipped: {reason}.");
         }
 
         call.Output.Print(

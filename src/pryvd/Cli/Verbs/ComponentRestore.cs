@@ -15,7 +15,7 @@ internal static class ComponentRestore
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(
             "restore",
-            "Return the data to an earlier time, from history or a backup. The current data is kept for a day",
+            "Restore the data of an earlier time from the history or a backup. The current data is kept for a day",
             "pryvd component restore db --at '10 minutes ago'",
             "pryvd component restore core/1 --at '2026-05-01 12:00'"
         )

@@ -13,7 +13,7 @@ internal static class ComponentRollback
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        var to = Versions.Option("--to", "The version to restore [default: the last different version that ran]");
+        var to = Versions.Option("--to", "The version to restore [default: the last version that ran and differs from the current one]");
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
         var data = new Option<bool>("--data")
@@ -23,7 +23,8 @@ internal static class ComponentRollback
         };
         return new Verb(
             "rollback",
-            "Restore a previous version of a component as a new version; after a 'delete', the last version with its data",
+            "Restore a previous version of a component as a new version. For a deleted component, restore its last "
+                + "version and its data",
             "pryvd component rollback core",
             "pryvd component rollback core --to 3 --yes",
             "pryvd component rollback core --data"
@@ -90,7 +91,8 @@ internal static class ComponentRollback
             {
                 Report.Note(
                     call.Terminal,
-                    $"the component file is unchanged, so applying it again undoes this rollback; 'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version."
+                    "your component file is unchanged, so applying it again undoes this rollback. "
+                        + $"'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version."
                 );
             }
 
@@ -132,7 +134,8 @@ internal static class ComponentRollback
 
         var now = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         var ages = restorable.Select(instance =>
-            $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, {Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
+            $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, which is "
+                + $"{Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
         );
         await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nThe current data is kept as a separate copy for a day.");
         return [.. restorable.Select(instance => instance.Id)];

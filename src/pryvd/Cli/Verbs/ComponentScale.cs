@@ -28,7 +28,7 @@ internal static class ComponentScale
         var yes = Flags.Yes();
         return new Verb(
             "scale",
-            "Set the number of instances of a component; the next apply resets it to the number in the file",
+            "Set the number of instances of a component; the next apply resets the number to the count in the file",
             "pryvd component scale core=3",
             "pryvd component scale wiki/worker=3"
         )
@@ -108,9 +108,11 @@ internal static class ComponentScale
             count == spec.Count + 1,
             spec.Parts.Where(part => part.Folders.Count > 0).Select(part => part.Name).ToList()
         );
-        return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} none of the data of {spec.Name}/0: {(isOne ? "it starts" : "each starts")} with an empty folder"
-            + $"{(parts.Count == 0 ? "" : $", and {string.Join(", ", parts)} of its own")}, or continues with its own earlier data if it existed before. "
-            + "For copies of the same data, set 'replicas' in the component file; for a stateless component, set 'home: anywhere'.";
+        return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} none of the data of "
+            + $"{spec.Name}/0: {(isOne ? "it starts" : "each starts")} with an empty "
+            + $"folder{(parts.Count == 0 ? "" : $", and {string.Join(", ", parts)} of its own")}, or continues with its own "
+            + "earlier data if it existed before. For copies of the same data, set 'replicas' in the component file. For a "
+            + "stateless component, set 'home: anywhere'.";
     }
 
     private static bool TryRead(string text, out string name, out int count)

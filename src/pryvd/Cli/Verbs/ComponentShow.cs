@@ -16,7 +16,8 @@ internal static class ComponentShow
         var stale = Flags.Stale();
         return new Verb(
             "show",
-            "Show a component's instances and parts, and the last output of an instance that exited; with -o json also its full spec",
+            "Show a component's instances and parts, and the last output of an instance that exited. -o json adds the "
+                + "full spec",
             "pryvd component show core",
             "pryvd component show core/0"
         )

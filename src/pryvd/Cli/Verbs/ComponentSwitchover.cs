@@ -19,13 +19,15 @@ internal static class ComponentSwitchover
         var accept = new Option<bool>("--accept-loss")
         {
             Description =
-                "Switch even if the primary is down or some replicas are unreachable; writes that exist only on those nodes are lost",
+                "Switch even if the primary is down or some replicas are unreachable; writes that exist only on the "
+                    + "unreachable nodes are lost",
         };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
             "switchover",
-            "Promote a replica of an instance to primary without losing data. The old primary becomes a replica; on failure the roles stay unchanged",
+            "Promote a replica of an instance to primary without losing data. The old primary becomes a replica. If "
+                + "the switchover fails, the roles stay unchanged",
             "pryvd component switchover core/0",
             "pryvd component switchover core/0 --to n2",
             "pryvd component switchover core/0 --accept-loss"

@@ -59,7 +59,7 @@ internal static class ComponentTakeOver
             if (starters.RestartingUnits(units).ToList() is [var unit, ..])
             {
                 throw CliException.Failed(
-                    $"{unit} runs {name} and would restart it as soon as it stops.",
+                    $"{unit} runs {name} and would restart the project as soon as it stops.",
                     $"'systemctl disable --now {unit}', start the project with 'docker compose up -d' in {journal.Folder}, and try again"
                 );
             }
@@ -74,7 +74,7 @@ internal static class ComponentTakeOver
                     .Concat(
                         starters
                             .Lines(name, journal.Folder)
-                            .Select(line => $"Stays: {line}, which starts {name}; remove it yourself")
+                            .Select(line => $"Stays: {line}, which starts {name}; remove this line yourself")
                     )
             );
             await Question.Confirm(
@@ -126,7 +126,9 @@ internal static class ComponentTakeOver
             ),
             .. notCopied.Select(name => $"Leaves: {name}"),
             .. starters,
-            $"Takes: about {DurationText.Format(TimeSpan.FromSeconds(1 + Math.Ceiling(sizes.Sum() / CopyBytesPerSecond)))} while the project keeps running; then it is down for as long as its programs need to stop and start",
+            "Takes: about "
+                + $"{DurationText.Format(TimeSpan.FromSeconds(1 + Math.Ceiling(sizes.Sum() / CopyBytesPerSecond)))} while the "
+                + "project keeps running; then the project is down while its programs stop and start",
         ];
         lines.ToList().ForEach(line => call.Terminal.Out.WriteLine(Visible.Sanitize(line)));
     }

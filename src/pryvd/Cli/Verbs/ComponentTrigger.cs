@@ -15,7 +15,7 @@ internal static class ComponentTrigger
         var target = ComponentArguments.Target();
         var detach = new Option<bool>("--detach")
         {
-            Description = "Do not wait for the run to finish [default: wait, at most for --timeout]",
+            Description = "Do not wait for the run to finish [default: wait until the run ends or --timeout expires]",
         };
         return new Verb(
             "trigger",
@@ -148,7 +148,7 @@ internal static class ComponentTrigger
             {
                 throw CliException.Failed(
                     $"{string.Join("; ", remaining.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.",
-                    $"'pryvd component explain {remaining[0].Id}' shows why; retries continue"
+                    $"'pryvd component explain {remaining[0].Id}' shows why; the cluster keeps retrying"
                 );
             }
 

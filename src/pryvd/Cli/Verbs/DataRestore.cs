@@ -14,7 +14,8 @@ internal static class DataRestore
         var machineOff = new Option<bool>("--machine-off")
         {
             Description =
-                "When restoring the standby of an instance whose node is unresponsive: confirm that the node's machine is switched off",
+                "Confirm that the instance's machine is switched off. Needed to restore the standby while the "
+                    + "instance's node is unresponsive",
         };
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(

@@ -69,7 +69,8 @@ internal static class DevVerb
             {
                 Report.Note(
                     call.Terminal,
-                    $"components with a 'user' cannot start here, because other users cannot access {closed}; run 'chmod o+x {closed}', or choose another folder with --data-dir."
+                    $"components with a 'user' cannot start in this folder, because other users cannot access {closed}; "
+                        + $"run 'chmod o+x {closed}', or choose another folder with --data-dir."
                 );
             }
 

@@ -12,7 +12,8 @@ internal static class ExecVerb
         var instance = new Argument<string>("INSTANCE")
         {
             Description =
-                "An instance or one of its parts, which may be abbreviated if unambiguous: wiki, wiki/0, wiki/db or wiki/0/db",
+                "An instance or one of its parts, by its full name or an unambiguous short form: wiki, wiki/0, wiki/db "
+                    + "or wiki/0/db",
         };
         var command = new Argument<string[]?>("COMMAND")
         {
@@ -27,9 +28,9 @@ internal static class ExecVerb
         var pipes = new Option<bool>("--no-terminal", "-T") { Description = "Use pipes instead of allocating a terminal" };
         return new Verb(
             "exec",
-            "Run a program in an instance, from any node: in its container, or with its user, folder and variables. "
-                + "A stopped container is entered through a fresh one with the same image and data. "
-                + "The exit code is that of the program",
+            "Run a program in an instance, from any node. The program runs in the instance's container, or with the "
+                + "instance's user, folder and variables. If the container is stopped, a new one is started with the same "
+                + "image and data. The exit code is that of the program",
             "pryvd exec wiki/db psql",
             "pryvd exec wiki/db pg_dump -U wiki wiki > wiki.sql",
             "pryvd exec core/0"

@@ -17,7 +17,7 @@ internal static class HttpsEnable
         var email = new Argument<string>("EMAIL") { Description = "Contact address for the certificate authority" };
         var server = new Option<string>("--server")
         {
-            Description = "The ACME directory of another certificate authority than Let's Encrypt",
+            Description = "The ACME directory of a certificate authority other than Let's Encrypt",
             HelpName = "URL",
         };
         var serverCa = new Option<string>("--server-ca")

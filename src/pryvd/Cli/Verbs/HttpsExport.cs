@@ -9,7 +9,7 @@ internal static class HttpsExport
     public static Verb Create(GlobalOptions globals) =>
         new Verb(
             "export",
-            "Print the built-in component file for HTTPS, to change it and apply it yourself",
+            "Print the built-in component file for HTTPS, so that you can edit and apply it yourself",
             "pryvd https export > https.yaml"
         ).WithAction(globals, call =>
         {

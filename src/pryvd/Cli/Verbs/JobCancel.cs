@@ -12,7 +12,7 @@ internal static class JobCancel
         var id = JobArguments.Id();
         var now = new Option<bool>("--now")
         {
-            Description = "Stop a command that the job is running [default: wait for it to finish]",
+            Description = "Stop the command that the job is running [default: wait for it to finish]",
         };
         return new Verb(
             "cancel",

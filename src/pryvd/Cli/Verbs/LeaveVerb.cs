@@ -14,7 +14,7 @@ internal static class LeaveVerb
     {
         var force = new Option<bool>("--force")
         {
-            Description = "Leave without contacting the cluster, if it no longer exists or has already removed this node",
+            Description = "Leave without contacting the cluster, if the cluster no longer exists or has already removed this node",
         };
         var purge = new Option<bool>("--purge")
         {
@@ -51,7 +51,7 @@ internal static class LeaveVerb
         "This node leaves its cluster and discards its node id and certificate; it needs a new token to rejoin. Its instances are stopped."
         + (
             request.Purge
-                ? " Its log and its state are deleted; the data of instances is not."
+                ? " Its log and its state are deleted; the data of instances is kept."
                 : " Its log and its state are moved aside."
         )
         + (

@@ -26,7 +26,7 @@ internal static class LogsVerb
             HelpName = "N",
         };
         var since = Since.Option(
-            "Only output since this time, or since the event at this position; all of it unless --tail limits it"
+            "Only output since this time, or since the event at this position; shows all matching lines unless --tail is given"
         );
         var times = new Option<bool>("--timestamps", "-t") { Description = "Begin each line with its time" };
         var search = new LogSearchFlags();
@@ -70,7 +70,7 @@ internal static class LogsVerb
             var until = Since.TimeMs(call, call.Value(search.Until));
             if (until is not null && call.Value(follow))
             {
-                throw CliException.Usage("--until and -f cannot be combined.", "leave one of them out");
+                throw CliException.Usage("--until and -f cannot be combined.", "omit one of the two options");
             }
 
             // A name such as wiki/db selects that part in all instances.

@@ -15,7 +15,8 @@ internal static class NetworkEnable
     {
         var range = new Option<string>("--range")
         {
-            Description = "A private /16 for its addresses (default: 10.74.0.0/16, or another one that is free on all nodes)",
+            Description = "A private /16 range for the network's addresses (default: 10.74.0.0/16, or another one that is free on "
+                + "all nodes)",
             HelpName = "RANGE",
         };
         var port = new Option<int>("--port") { Description = "UDP port on every node (default: 7411)", HelpName = "PORT" };
@@ -23,7 +24,8 @@ internal static class NetworkEnable
         var yes = Flags.Yes();
         return new Verb(
             "enable",
-            "Check all nodes, then encrypt the traffic of instances, give them names and close their ports",
+            "Check all nodes, then turn on the private network. It encrypts traffic between instances, gives them host "
+                + "names, and closes their ports to the outside",
             "pryvd network enable"
         )
         {
@@ -60,7 +62,7 @@ internal static class NetworkEnable
             Report.Errors(call.Terminal, NetworkText.Problems(status));
             throw CliException.Failed(
                 "The private network is on, but not all nodes reach each other through it.",
-                "fix the problems and check with 'pryvd network status', or go back with 'pryvd network disable'"
+                "fix the problems and check with 'pryvd network status', or turn the network off with 'pryvd network disable'"
             );
         }
 

@@ -82,7 +82,8 @@ internal static class NodeAdd
             {
                 setup.AddProblem(
                     node.Machine.Host,
-                    $"it is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' there first."
+                    $"the machine is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' on "
+                        + "that machine first."
                 );
             }
             else if (
@@ -90,7 +91,7 @@ internal static class NodeAdd
                 && !nodes.Any(known => known.Name == node.Name && known.State != "decommissioned")
             )
             {
-                setup.AddProblem(node.Machine.Host, "it was removed from this cluster. Run 'pryvd leave --force' there first.");
+                setup.AddProblem(node.Machine.Host, "the machine was removed from this cluster. Run 'pryvd leave --force' on that machine first.");
             }
         }
     }

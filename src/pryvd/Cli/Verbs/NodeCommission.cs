@@ -11,7 +11,7 @@ internal static class NodeCommission
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var name = new Argument<string>("NODE") { Description = "Name that the node has or will join with" };
+        var name = new Argument<string>("NODE") { Description = "Name of the node, or the name with which it will join" };
         var group = Flags.Group();
         var tags = Flags.Tags();
         var vars = Flags.Vars();
@@ -59,7 +59,8 @@ internal static class NodeCommission
             var peer = known.Nodes.FirstOrDefault(node => node.State == "ready")?.Address ?? "NODE";
             return machine is null
                 ? ""
-                : $" It has not joined yet: create a token here with 'pryvd token create', and run on {name}{(machine.Address == "" ? "" : $" ({machine.Address})")} 'pryvd join {peer} --token-file FILE'.";
+                : " The node has not joined yet. Create a token on this node with 'pryvd token create', and run on "
+                    + $"{name}{(machine.Address == "" ? "" : $" ({machine.Address})")} 'pryvd join {peer} --token-file FILE'.";
         }
         catch (RpcException)
         {

@@ -18,7 +18,7 @@ internal static class NodeOperation
     public static Option<bool> MayLeave() =>
         new("--may-leave")
         {
-            Description = "Allow the data to leave the datacenter, group or tag that the component's 'stays_in' restricts it to",
+            Description = "Allow the data to leave the location that the component's 'stays_in' specifies",
         };
 
     public static Option<bool> AcceptLoss() =>

@@ -11,7 +11,7 @@ internal static class NodePlan
     public static Verb Create(GlobalOptions globals) =>
         new Verb(
             "plan",
-            "Show which instances would be moved automatically off nodes that are short of resources, and why",
+            "Show which instances the cluster would move away from overloaded nodes, and why",
             "pryvd node plan"
         ).WithAction(globals, async call =>
         {

@@ -21,7 +21,8 @@ internal static class NotifySilence
         var end = new Option<bool>("--end") { Description = "End the silence and send alerts again" };
         var verb = new Verb(
             "silence",
-            "Silence alerts for a while, for example during maintenance; alerts that are still open afterwards are sent then",
+            "Silence alerts for a while, for example during maintenance; alerts that are still active are sent when "
+                + "the silence ends",
             "pryvd notify silence web --for 30m",
             "pryvd notify silence",
             "pryvd notify silence --end"

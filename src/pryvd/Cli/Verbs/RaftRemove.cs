@@ -14,7 +14,7 @@ internal static class RaftRemove
         var yes = Flags.Yes();
         return new Verb(
             "remove",
-            "Remove a member from the consensus group; its node, if any, leaves the cluster too",
+            "Remove a member from the consensus group; if the member belongs to a node, that node leaves the cluster too",
             "pryvd raft remove n3 --yes"
         )
         {

@@ -21,7 +21,8 @@ internal static class SnapshotRestore
         var identityDir = new Option<string>("--identity-dir")
         {
             Description =
-                "Folder for the node's identity, if the daemon uses a separate one (PRYVD_IDENTITY_DIR) [default: identity in --data-dir]",
+                "Folder for the node's identity, if the daemon uses a separate folder for it (PRYVD_IDENTITY_DIR) "
+                    + "[default: identity in --data-dir]",
             HelpName = "DIR",
         };
         var key = new Option<string>("--recovery-key")

@@ -21,7 +21,7 @@ internal static class StreamVerb
         var job = new Argument<long>("JOB") { Description = "Job that the stream belongs to" };
         var rest = new Argument<string[]>("IGNORED")
         {
-            Description = "Extra arguments that callers add for ssh",
+            Description = "Extra arguments from callers that use this command in place of ssh",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var verb = new Verb(

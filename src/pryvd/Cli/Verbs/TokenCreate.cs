@@ -56,7 +56,7 @@ internal static class TokenCreate
             {
                 // A leader older than release 0.5 ignores the requested number of nodes and creates a token for a single node.
                 throw CliException.Failed(
-                    "The leader runs a version before 0.5, whose tokens admit only one node.",
+                    "The leader runs a version before 0.5, in which a token admits only one node.",
                     "upgrade all nodes, then run the command again"
                 );
             }

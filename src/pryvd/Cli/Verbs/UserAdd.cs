@@ -25,7 +25,8 @@ internal static class UserAdd
         var location = new Option<string>("--in")
         {
             Description =
-                "Where the data is placed and must stay: a datacenter, or a value of the key in the component's 'stays_in'",
+                "Location in which the user's data must stay: a datacenter, or a value of the tag that the component's "
+                    + "'stays_in' names",
             HelpName = "PLACE",
         };
         var tags = Flags.Tags();
@@ -34,7 +35,8 @@ internal static class UserAdd
         var file = new Option<string>("--file")
         {
             Description =
-                "Add the users in a file, one per line, followed by the instance if the user already has data; - for standard input. Existing users are not moved",
+                "File with one user per line, or - for standard input. If a user already has data, add the instance "
+                    + "after the name. Existing users are not moved",
             HelpName = "FILE",
         };
         return new Verb(

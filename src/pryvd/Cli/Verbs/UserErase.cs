@@ -79,7 +79,10 @@ internal static class UserErase
             call.Terminal.Out.WriteLine();
             call.Output.Print(new JsonObject(), remainsTable, "");
             call.Terminal.Out.WriteLine(
-                $"\nIf one of these copies is restored before it expires, the data of {Visible.Sanitize(user)} is deleted before the instance serves requests. 'pryvd backup forget' deletes backups earlier. An old data folder may contain data that its instance has lost; if nothing is missing, remove the folder with 'pryvd data delete'."
+                $"\nIf one of these copies is restored before it expires, the data of {Visible.Sanitize(user)} is "
+                    + "deleted before the instance serves requests. 'pryvd backup forget' deletes backups earlier. An old "
+                    + "data folder may contain data that its instance has lost; if the instance lacks nothing, remove the "
+                    + "folder with 'pryvd data delete'."
             );
         }
     }

@@ -35,7 +35,8 @@ internal static class UserMove
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };
         return new Verb(
             "move",
-            "Move a user's data to another instance while the user keeps working. Until the user is assigned to the new instance, a failure or 'job cancel' changes nothing",
+            "Move a user's data to another instance while the user keeps working. If the move fails or is cancelled "
+                + "before the user is assigned to the new instance, nothing changes",
             "pryvd user move ana --to core/2",
             "pryvd user move ana --keep 1h --detach"
         )

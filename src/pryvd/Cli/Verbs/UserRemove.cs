@@ -25,7 +25,8 @@ internal static class UserRemove
             var reply = await call.Write(request, options => call.Daemon.Users.RemoveUsersAsync(request, options));
             call.Output.Print(
                 JsonViews.Write(reply),
-                $"{Visible.Sanitize(Lines.Names(request.Names))} {(request.Names.Count == 1 ? "is" : "are")} removed; the data was not touched. An instance that is not running now deletes the data at its next start."
+                $"{Visible.Sanitize(Lines.Names(request.Names))} {(request.Names.Count == 1 ? "is" : "are")} removed; "
+                    + "the data was not touched. If an instance is not running now, it deletes the data at its next start."
             );
         });
     }

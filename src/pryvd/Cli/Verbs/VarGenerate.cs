@@ -27,7 +27,8 @@ internal static class VarGenerate
         var name = new Option<string>("--certificate")
         {
             Description =
-                "Generate a certificate and key (PEM) for this host name. Use it for TLS between programs that all share and trust only this certificate",
+                "Generate a certificate and key (PEM) for this host name. The certificate is for TLS between programs "
+                    + "that share it and trust no other",
             HelpName = "NAME",
             Validators = { result => CheckName(result) },
         };

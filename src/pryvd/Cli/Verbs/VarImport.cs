@@ -20,7 +20,7 @@ internal static class VarImport
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be set" };
         return new Verb(
             "import",
-            $"Set all variables of a file: atomically for up to {VarFile.MaxVarsInRequest}, otherwise in several steps",
+            $"Set all variables of a file: up to {VarFile.MaxVarsInRequest} variables are set atomically, more in several steps",
             "pryvd var import vars.yaml --dry-run",
             "pryvd var import - < vars.yaml"
         )

@@ -14,7 +14,8 @@ internal static class VarSet
         var pairs = new Argument<string[]>("KEY=VALUE")
         {
             Description =
-                "VALUE is JSON if it parses as JSON, otherwise a string; @FILE and - (standard input) are replaced by their content, without one trailing newline",
+                "VALUE is JSON if it parses as JSON, otherwise a string; @FILE reads the value from a file, and - from "
+                    + "standard input. One trailing newline is removed",
             Arity = ArgumentArity.OneOrMore,
         };
         pairs.Validators.Add(Flags.CheckPairs);
@@ -24,7 +25,7 @@ internal static class VarSet
         var secret = new Option<bool>("--secret")
         {
             Description =
-                "Encrypt the value; it is masked everywhere except with --reveal, and stays secret when it is set again",
+                "Encrypt the value; it is shown only with --reveal. The variable stays secret when it is set again",
         };
         var plain = new Option<bool>("--plain") { Description = "Turn a secret into a plain, readable variable" };
         var ifVersion = Flags.IfVersion();

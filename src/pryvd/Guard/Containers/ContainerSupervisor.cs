@@ -183,7 +183,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         }
         catch (GuardException failure)
         {
-            ReportError(_hasEnded ? $"it has exited, but its exit code is not known yet: {failure.Message}" : "");
+            ReportError(_hasEnded ? $"the container has exited, but its exit code is not known yet: {failure.Message}" : "");
             return false;
         }
     }

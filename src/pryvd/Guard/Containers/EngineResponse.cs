@@ -29,7 +29,7 @@ internal sealed class EngineResponse : IDisposable
             head.Append(
                 stream.ReadByte() is var next and >= 0 && head.Length < MaxHeaderBytes
                     ? (char)next
-                    : throw new IOException("it closed the connection")
+                    : throw new IOException("the container engine closed the connection")
             );
         }
 
@@ -37,7 +37,7 @@ internal sealed class EngineResponse : IDisposable
         return
             statusLine.Length == 3 && int.TryParse(statusLine[1], NumberStyles.None, CultureInfo.InvariantCulture, out var status)
             ? new EngineResponse(stream, engine, status)
-            : throw new IOException("its response is not HTTP");
+            : throw new IOException("the container engine's response is not HTTP");
     }
 
     public Stream Body => _body;

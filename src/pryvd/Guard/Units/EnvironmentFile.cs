@@ -38,7 +38,7 @@ internal sealed class EnvironmentFile : IDisposable
         catch (IOException failure)
         {
             throw new GuardException(
-                $"The environment cannot be written to {path}: {failure.Message} Free some space there.",
+                $"The environment cannot be written to {path}: {failure.Message} Free space on that disk.",
                 failure
             );
         }

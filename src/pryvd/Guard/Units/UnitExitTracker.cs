@@ -83,7 +83,8 @@ internal sealed class UnitExitTracker(GuardLog log)
             if (_inDoubt.Contains(unit) && !Systemd.TryTerminate(unit))
             {
                 throw new GuardException(
-                    $"It is not known whether an earlier start of {unit} succeeded, so the unit is being stopped. The start will be retried."
+                    $"The result of an earlier start of {unit} is unknown, so the unit is being stopped. The start will "
+                        + "be retried."
                 );
             }
 

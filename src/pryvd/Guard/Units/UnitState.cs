@@ -21,12 +21,12 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     // exit codes" in systemd.exec(5).
     private static readonly Dictionary<int, string> _steps = new()
     {
-        [200] = "its working directory cannot be entered (200/CHDIR)",
+        [200] = "the program's working directory cannot be entered (200/CHDIR)",
         [203] =
             "permission denied, or the script's interpreter is missing, or the file is not an executable for this machine (203/EXEC)",
-        [216] = "its group cannot be set (216/GROUP)",
-        [217] = "its user cannot be set (217/USER)",
-        [219] = "its control group cannot be created (219/CGROUP)",
+        [216] = "the program's group cannot be set (216/GROUP)",
+        [217] = "the program's user cannot be set (217/USER)",
+        [219] = "the program's control group cannot be created (219/CGROUP)",
     };
 
     /// <summary>

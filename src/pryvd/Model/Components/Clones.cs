@@ -51,12 +51,13 @@ public static class Clones
     {
         if (spec.Driver == Driver.Systemd)
         {
-            return "it runs as a systemd unit";
+            return "the component runs as a systemd unit";
         }
 
         if (spec.Parts.Any(part => part.Image is null) && spec.Parts.Any(part => part.Image is not null))
         {
-            return "its parts are both containers and plain processes, which reach each other through the network of the node";
+            return "the component's parts are both containers and plain processes, and they reach each other through the "
+                + "node's network";
         }
 
         if (spec.Parts.FirstOrDefault(part => part.Network == PartNetwork.Node) is { } onNode)
@@ -74,7 +75,7 @@ public static class Clones
     {
         if (original.Schedule is not null)
         {
-            yield return "The clone has no schedule: it runs once, at once.";
+            yield return "The clone has no schedule: it runs once, immediately.";
         }
 
         if (original.IsReplicated)
@@ -87,7 +88,7 @@ public static class Clones
         );
         if (isIsolated && hasMounts)
         {
-            yield return "Folders of the machine are read-only in the clone. Its sockets and network shares are not mounted.";
+            yield return "Folders of the machine are read-only in the clone. The machine's sockets and network shares are not mounted.";
         }
     }
 
@@ -118,8 +119,8 @@ public static class Clones
 
         if (next.Cloned?.Of != current.Cloned.Of)
         {
-            return $"{next.Name} is a clone of {current.Cloned.Of}, and its file must say so; "
-                + $"start from the output of 'pryvd component export {next.Name}'";
+            return $"{next.Name} is a clone of {current.Cloned.Of}, and its file must keep the 'clone' key; start from the "
+                + $"output of 'pryvd component export {next.Name}'";
         }
 
         return next.KeepsData && next.Count > current.Count

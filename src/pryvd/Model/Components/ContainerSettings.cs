@@ -83,7 +83,9 @@ public static class ContainerSettings
             ContainerSettingKind.List,
             "^/[^:]*:/[^:]+(:(ro|r?(slave|shared|private))(,(ro|r?(slave|shared|private)))*)?$",
             "PATH:PATH, PATH:PATH:ro or PATH:PATH:rslave",
-            "Host files and folders to mount, with their paths in the container: /run/docker.sock:/run/docker.sock. They do not move with the instance. With rslave the container also sees later mounts there."
+            "Host files and folders to mount, with their paths in the container: /run/docker.sock:/run/docker.sock. "
+                + "They do not move with the instance. With rslave the container also sees file systems that are mounted at "
+                + "that path later."
         )
         {
             LegacyPattern = "^/[^:]*:/[^:]+(:ro)?$",
@@ -274,7 +276,7 @@ public static class ContainerSettings
             ContainerSettingKind.List,
             "^[abc] ",
             "a rule such as c 189:* rmw",
-            "Devices that the container may use when they appear, such as c 189:* rmw."
+            "Rules for devices that the container may use, including devices that are added later, such as c 189:* rmw."
         ),
         new(
             "runtime",

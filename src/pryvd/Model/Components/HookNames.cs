@@ -25,7 +25,8 @@ public static class HookNames
     [
         (
             Freeze,
-            "Rejects or blocks writes until the 'thaw' hook runs: the writes of PRYVD_USER, or all writes if that variable is not set."
+            "Rejects or blocks writes until the 'thaw' hook runs. If PRYVD_USER is set, this applies only to that "
+                + "user's writes."
         ),
         (Thaw, "Resumes writes. This hook always runs, even if the operation or the 'freeze' hook failed."),
         (Export, "Writes the data of PRYVD_USER to standard output."),
@@ -37,7 +38,8 @@ public static class HookNames
         (Delete, "Deletes any data of PRYVD_USER from this instance."),
         (
             Users,
-            "Prints the instance's users, one per line, so that the cluster can locate them. The hook may print a partial list and continue after PRYVD_SINCE on the next call."
+            "Prints the instance's users, one per line, so that the cluster can locate them. The hook may print a "
+                + "partial list. On the next call it then continues after PRYVD_SINCE."
         ),
         (Follow, "Starts replicating from the primary."),
         (Promote, "Promotes this replica to primary."),
@@ -45,7 +47,8 @@ public static class HookNames
         (Position, "Prints the replication position of this replica, as a number that only increases."),
         (
             Backup,
-            "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP, which is backed up instead of the data folder."
+            "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP. That copy is backed up instead of "
+                + "the data folder."
         ),
         (CheckRestore, "Succeeds when the restored data in PRYVD_DATA can be used."),
         (

@@ -25,6 +25,7 @@ public static class PlacementReason
         );
         return assignment.Spec.KeepsData
             ? $"node {node} is its home{(assignment.HomeMade ? " and has its data" : "")}{(move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})")}"
-            : $"it was placed on node {node}, and stays there until that node is drained, dies or leaves";
+            : $"the instance was placed on node {node}, and stays there until that node is drained, dies or leaves the "
+                + "cluster";
     }
 }

@@ -43,7 +43,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"files[{i}].written",
-                    $"a file that the program writes counts as data: list the file under 'data', as {{ {Clip.To(file.Path, 64)}: /PATH/IN/THE/CONTAINER }}, and remove 'mount'"
+                    $"a file that the program writes to is data: list the file under 'data', as {{ "
+                        + $"{Clip.To(file.Path, 64)}: /PATH/IN/THE/CONTAINER }}, and remove 'mount'"
                 );
             }
 

@@ -11,7 +11,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 $"hooks.{HookNames.Release}",
-                "a component with replicas or a schedule cannot have a 'release' hook; move the hook to another component that uses this component"
+                "a component with replicas or a schedule cannot have a 'release' hook; move the hook to a component "
+                    + "that depends on this one"
             );
         }
 

@@ -50,7 +50,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "prepare",
-                "prepare steps run on the machine, where the image's files are not available; do this when the image is built, or in its command"
+                "prepare steps run on the machine, where the image's files are not available; run the steps when the "
+                    + "image is built, or in the container's command"
             );
         }
 

@@ -48,8 +48,8 @@ public static partial class SpecRules
     {
         if (port.Part.Length == 0 && (port.Inside is not null || port.IsLocal || port.Address.Length > 0))
         {
-            return "'port', 'local' and 'address' are for the ports of parts; write the number on the node as 'node', "
-                + "and the number in the private network as 'internal'";
+            return "'port', 'local' and 'address' are only for the ports of parts. Use 'node' for the port number on the "
+                + "node, and 'internal' for the port number in the private network";
         }
 
         if (port is { IsLocal: true, Exposure: PortExposure.Public })

@@ -76,7 +76,8 @@ public static partial class SpecRules
                 [
                     new SpecError(
                         "run",
-                        "a part runs at each start of its instance, which includes each boot of the machine; write 'run: once'"
+                        "a part already runs at each start of its instance, including after each boot of the machine; "
+                            + "write 'run: once'"
                     ),
                 ]
                 : Array.Empty<SpecError>(),
@@ -132,7 +133,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"after.{name}",
-                    $"{name} is never done, because it is restarted when it exits; add 'run: once' to it, or wait until it is {PartStage.Healthy.Word()}"
+                    $"{name} is never done, because it is restarted when it exits; add 'run: once' to that part, or "
+                        + $"wait until it is {PartStage.Healthy.Word()}"
                 );
             }
         }

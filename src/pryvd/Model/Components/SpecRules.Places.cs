@@ -16,7 +16,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "count",
-                "the component has an instance on each node, so its count cannot be set; apply a file with another count"
+                "the component has an instance on each node, so its count cannot be set; to change that, apply a file "
+                    + "with a number as count"
             );
         }
 
@@ -72,7 +73,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "home",
-                "with replicas, another copy takes over, which is newer than any standby; remove home"
+                "with replicas, another replica takes over, and it has newer data than any standby; remove 'home'"
             );
         }
 
@@ -80,7 +81,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "exclusive",
-                "with 'home: standby' an instance may fail over to another node, and must never write in two places; remove exclusive"
+                "with 'home: standby' an instance may fail over to another node and must never run twice; remove 'exclusive'"
             );
         }
     }

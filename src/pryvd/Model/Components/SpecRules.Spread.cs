@@ -23,22 +23,23 @@ public static partial class SpecRules
 
         if (spec.Count > 1 || spec.OnEachNode || spec.IsReplicated)
         {
-            return "its component has several instances, and each of them runs all parts; remove 'nodes'";
+            return "the component has several instances, and each of them runs all parts; remove 'nodes'";
         }
 
         if (spec.Schedule is not null || RunOnce.AppliesTo(part))
         {
-            return "it runs once, and its work would be repeated; remove 'nodes', or add 'restart: always' in a compose file";
+            return "the part runs once, and its work would be repeated; remove 'nodes', or add 'restart: always' in a compose "
+                + "file";
         }
 
         if (part.Image is null || part.Network is not ("" or PartNetwork.None))
         {
-            return "only a container with a network of its own can; remove 'nodes'";
+            return "only a container with a network of its own can run on several nodes; remove 'nodes'";
         }
 
         if (spec.Parts.FirstOrDefault(other => other.Network == part.Name) is { } sidecar)
         {
-            return $"{sidecar.Name} shares its network, so the two stay together; remove 'nodes'";
+            return $"{sidecar.Name} shares this part's network, so both must run on the same node; remove 'nodes'";
         }
 
         if (part.Folders.Values.FirstOrDefault() is { } folder)
@@ -48,7 +49,8 @@ public static partial class SpecRules
 
         var isPinned = spec.Constraints.Any(item => item is { Not: false, Values.Count: 1 } && item.Key == spec.StaysIn);
         return spec.StaysIn.Length > 0 && !isPinned
-            ? $"the data stays in one {spec.StaysIn}; name it under 'constraints', so that the copies run there too"
+            ? $"the data stays in one {spec.StaysIn}; specify that location under 'constraints', so that the copies run "
+                + "in it too"
             : null;
     }
 
@@ -69,7 +71,7 @@ public static partial class SpecRules
         var derived = SpreadParts.Derive(spec, part);
         if (derived.Routes.FirstOrDefault(route => HostPattern.IsForOneInstance(route.Host)) is { } route)
         {
-            return $"the route {route.Host} leads to one instance; remove 'nodes'";
+            return $"the route {route.Host} can only lead to one instance; remove 'nodes'";
         }
 
         return Validate(derived, hasVars) is [var first, ..] ? $"in its copies, {derived.Name}, {first.Message}" : null;

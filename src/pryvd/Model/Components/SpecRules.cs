@@ -267,7 +267,7 @@ public static partial class SpecRules
         {
             if (spec.Spread[i] == "node")
             {
-                yield return new SpecError($"spread[{i}]", "instances are always spread over nodes last; remove 'node'");
+                yield return new SpecError($"spread[{i}]", "instances are always spread over nodes, after the listed failure domains; remove 'node'");
             }
             else if (!Names.IsName(spec.Spread[i]))
             {
@@ -399,7 +399,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     path,
-                    "the route leads to followers, but there are none; add replicas, or remove role"
+                    "the route is for followers, but the component has none; add replicas, or remove role"
                 );
             }
         }

@@ -42,7 +42,7 @@ public static class StatusReasons
             _ => throw new ArgumentOutOfRangeException(
                 nameof(reason),
                 reason,
-                "The detail of this note needs further information."
+                "The text for this reason needs more information."
             ),
         };
 }

@@ -144,7 +144,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
         );
         return assignment.SpecVersion == component.Version && !WillRollBack(state.Running, component) && (isLate || isAlone)
-            ? $"{assignment.Instance} is stopped because no other node has copied its data for the update. {waive} starts it without a copy"
+            ? $"{assignment.Instance} is stopped because no other node has copied its data for the update. {waive} starts "
+                + "the instance without a copy"
             : null;
     }
 

@@ -111,7 +111,7 @@ public static class ReceiverJson
 
         if (MailKeys.FirstOrDefault(key => value.TryGetProperty(key, out _) && !IsText(value, key)) is { } empty)
         {
-            return $"needs a text as '{empty}'";
+            return $"needs a string as '{empty}'";
         }
 
         if (value.TryGetProperty("from", out _) && !Text(value, "from").Contains('@', StringComparison.Ordinal))
@@ -148,7 +148,7 @@ public static class ReceiverJson
             || !headers.EnumerateObject().All(header => Names.IsName(header.Name) && IsText(headers, header.Name))
         )
         {
-            return """needs texts as 'headers', such as {"Authorization": "Bearer ..."}""";
+            return """needs strings as 'headers', such as {"Authorization": "Bearer ..."}""";
         }
 
         var distinctCount = headers.EnumerateObject().DistinctBy(header => header.Name, StringComparer.OrdinalIgnoreCase).Count();
@@ -164,7 +164,7 @@ public static class ReceiverJson
 
         if (Filters.FirstOrDefault(key => value.TryGetProperty("alive", out _) && value.TryGetProperty(key, out _)) is { } filter)
         {
-            return $"has '{filter}' for 'alive', which tells nothing but that all is well";
+            return $"has '{filter}' for 'alive', which only sends heartbeats and cannot be filtered";
         }
 
         if (ReadStrings(value, "kinds").FirstOrDefault(kind => !NoticeKinds.AllNames.Contains(kind)) is { } unknown)

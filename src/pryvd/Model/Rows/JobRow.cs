@@ -83,5 +83,5 @@ public static class JobRow
         row.Names.ToImmutableSortedDictionary(name => name, row.Text, StringComparer.Ordinal);
 
     private static JobState ReadState(string word) =>
-        EnumNames.TryParseJobState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a job");
+        EnumNames.TryParseJobState(word, out var state) ? state : throw new FormatException($"'{word}' is not a valid job state");
 }

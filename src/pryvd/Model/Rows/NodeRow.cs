@@ -57,7 +57,7 @@ public static class NodeRow
             : null;
 
     public static NodeState ReadState(string word) =>
-        EnumNames.TryParseState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a node");
+        EnumNames.TryParseState(word, out var state) ? state : throw new FormatException($"'{word}' is not a valid node state");
 
     private static CanonicalJson PublicFields(Node node) =>
         new CanonicalJson()
@@ -114,5 +114,5 @@ public static class NodeRow
     }
 
     private static NodeRole ReadRole(string word) =>
-        EnumNames.TryParseRole(word, out var role) ? role : throw new FormatException($"'{word}' is no role");
+        EnumNames.TryParseRole(word, out var role) ? role : throw new FormatException($"'{word}' is not a valid role");
 }

@@ -25,7 +25,7 @@ public readonly struct RowReader
         catch (Exception damage)
             when (damage is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            throw new RowDamageException($"row '{name}' does not hold what was written there ({damage.Message})");
+            throw new RowDamageException($"row '{name}' is damaged ({damage.Message})");
         }
     }
 
@@ -91,7 +91,7 @@ public readonly struct RowReader
     public InstanceId Instance() =>
         InstanceId.TryParse(Text("instance"), out var id)
             ? id
-            : throw new FormatException($"'{Text("instance")}' is no instance");
+            : throw new FormatException($"'{Text("instance")}' is not a valid instance name");
 
     public Actor Actor(string name)
     {

@@ -26,7 +26,7 @@ public sealed class VarRowReader
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or FormatException)
         {
             throw new RowDamageException(
-                $"row '{Encoding.UTF8.GetString(key)}' does not hold what was written there ({damage.Message})"
+                $"row '{Encoding.UTF8.GetString(key)}' is damaged ({damage.Message})"
             );
         }
     }

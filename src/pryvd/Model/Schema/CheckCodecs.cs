@@ -86,7 +86,7 @@ internal static class CheckCodecs
             (check, file) =>
                 file.Find("https") is YamlText text ? WithKind(CheckKind.Https, check) with { Path = text.Value } : check,
             (check, _) => check.Kind == CheckKind.Https ? YamlNodes.From(check.Path) : null,
-            "like `http`, for a port that serves HTTPS with any certificate; proxies then forward requests to it over HTTPS"
+            "like `http`, but over HTTPS, with any certificate. Proxies then also use HTTPS for this port"
         );
         if (isHealthCheck)
         {

@@ -14,20 +14,20 @@ internal static class CloneCodec
             Codecs.Flag,
             s => s.IsIsolated,
             (s, isIsolated) => s with { IsIsolated = isIsolated },
-            "whether it is kept from opening connections and from writing outside its own folders"
+            "whether the clone is prevented from opening connections and from writing outside its own folders"
         )
         .Add(
             "primary",
             Codecs.Flag,
             s => s.IsPrimary,
             (s, isPrimary) => s with { IsPrimary = isPrimary },
-            "whether it gets the variables of a primary, because the original has replicas"
+            "whether the clone gets the variables of a primary; set if the original has replicas"
         )
         .Add(
             "ports",
             new MapCodec<int>(Port, new MapSchema(Port.Schema, "a map of port names to numbers")),
             s => s.Ports,
             (s, ports) => s with { Ports = ports },
-            "the numbers on which an isolated clone listens in its own network"
+            "the port numbers on which an isolated clone listens in its own network"
         );
 }

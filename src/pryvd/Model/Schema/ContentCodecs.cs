@@ -46,7 +46,8 @@ internal static class ContentCodecs
             new SchemaKey(
                 "format",
                 new KeywordSchema(["file", "tar.gz", "zip"]),
-                "Archive format. By default it follows from the extension: .tar.gz and .tgz, .zip, otherwise a plain file."
+                "Archive format. By default the extension decides: .tar.gz, .tgz and .zip are archives, and anything "
+                    + "else is a plain file."
             ),
             Sha256
         )
@@ -162,7 +163,8 @@ internal static class ContentCodecs
             Codecs.Flag,
             f => f.IsWritten,
             (f, isWritten) => f with { IsWritten = isWritten },
-            "container [parts](#parts) only: whether the container writes to the file. A writable file is created once, as the `data` entry named by `path`, and then moves with the data",
+            "container [parts](#parts) only: whether the container writes to the file. A writable file is created once "
+                + "and is then part of the instance's data. `path` must name an entry of `data`",
             since: 4
         );
 

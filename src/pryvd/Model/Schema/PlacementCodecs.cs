@@ -36,13 +36,14 @@ internal static class PlacementCodecs
             new SchemaKey(
                 "internal",
                 new NumberSchema(1, SpecLimits.MaxPort),
-                "The port's number at NAME.internal in the private network (default the number in the container, or on the node)."
+                "The port number under which NAME.internal is reached in the private network (default: the port in the "
+                    + "container, or on the node)."
             ),
             new SchemaKey(
                 "public",
                 new BooleanSchema(),
-                "Whether the port stays open outside the cluster while the private network is on "
-                    + "(default only for a container port with a number or address on the node)."
+                "Whether the port stays open outside the cluster while the private network is on (default: true only "
+                    + "for a container port that has a fixed number or address on the node)."
             )
         )
     );
@@ -54,7 +55,7 @@ internal static class PlacementCodecs
             new SchemaKey(
                 "role",
                 new KeywordSchema([InstanceRole.Primary.Word(), InstanceRole.Follower.Word()]),
-                "With replicas: whether the route leads to primaries (default) or to followers, for reading."
+                "With replicas: whether the route sends requests to primaries (default) or, for reads, to followers."
             ),
             new SchemaKey("private", new BooleanSchema(), "Whether the name exists only in the private network (default false).")
         )

@@ -113,7 +113,7 @@ internal static class PolicyCodecs
             r => r.Retries,
             (r, retries) => r with { Retries = retries },
             "run-once components only: how often a failed run is retried",
-            "until it succeeds; 0 with a schedule",
+            "unlimited; 0 with a schedule",
             since: 3
         );
 
@@ -243,7 +243,8 @@ internal static class PolicyCodecs
             Codecs.Number(0, ComponentSpec.MaxCount),
             u => u.Canary,
             (u, canary) => u with { Canary = canary },
-            "how many instances get a new version first; the others wait until it is verified, or promoted by an operator",
+            "how many instances get a new version first; the others wait until that version is verified, or promoted "
+                + "by an operator",
             "0; 1 with verify",
             always: 2
         )

@@ -137,7 +137,10 @@ internal static class SpecFields
                 ContentCodecs.ArtifactSchema,
                 (s, _) => s,
                 (s, _) => s is { Image: null, Artifact: { } artifact } ? ContentCodecs.Write(artifact) : null,
-                "a path relative to the component file: `.tar.gz`, `.tgz`, `.zip`, or a plain file. Or `{ file, format }` with format `tar.gz`, `zip` or `file`. It is copied to each node and unpacked before the first step. `sha256` names [content that the cluster has](daily.md#from-day-to-day)"
+                "a path relative to the component file: `.tar.gz`, `.tgz`, `.zip`, or a plain file. Or "
+                    + "`{ file, format }` with format `tar.gz`, `zip` or `file`. The artifact is copied to each node and "
+                    + "unpacked before the first `prepare` step. `sha256` names [content that the cluster "
+                    + "has](daily.md#from-day-to-day)"
             )
             .AddStored(
                 "artifact",
@@ -171,7 +174,8 @@ internal static class SpecFields
                 ContentCodecs.DataSchema,
                 ContentCodecs.WithData,
                 ContentCodecs.Data,
-                "with `image`: container paths that are stored in the instance's data folder; for a [part](#parts): its named subfolders of the data folder",
+                "with `image`: container paths that are stored in the instance's data folder; for a [part](#parts): "
+                    + "named subfolders of the data folder",
                 "`/data`"
             )
             .Add(
@@ -179,7 +183,9 @@ internal static class SpecFields
                 Codecs.Arguments,
                 s => s.Command,
                 (s, command) => s with { Command = command },
-                "program and arguments, as a list or as one string in which only quotes are special. `./x` is in the artifact, `/x` on the machine; a bare name is searched in the standard directories",
+                "program and arguments, as a list or as one string. In a string, only quotes have a special meaning. "
+                    + "`./x` is in the artifact, `/x` is on the machine, and a bare name is searched in the standard "
+                    + "directories",
                 "the image's command; required without an image",
                 always: 1
             )
@@ -213,7 +219,8 @@ internal static class SpecFields
                 new ListCodec<PrepareStep>(PolicyCodecs.Prepare, "a list of commands"),
                 s => s.Prepare,
                 (s, prepare) => s with { Prepare = prepare },
-                "commands that run once for each version on each node, in the unpacked artifact, and not again after a rollback. Each is a list, or `{ command, timeout }` (5m)",
+                "commands that run once for each version on each node, in the unpacked artifact. They do not run again "
+                    + "after a rollback. Each is a list, or `{ command, timeout }` (5m)",
                 always: 1
             )
             .Add(
@@ -240,7 +247,8 @@ internal static class SpecFields
                 new ListCodec<BundleSpec>(BundleCodec.Bundle, "a list of folders or files, each with source and mount"),
                 s => s.Bundles,
                 (s, bundles) => s with { Bundles = bundles },
-                "with `image`: folders and files of any kind next to the component file that are sent to the nodes and mounted, [see below](#bundles)"
+                "with `image`: local folders and files that are sent to the nodes and mounted in the container, [see "
+                    + "below](#bundles)"
             )
             .Add(
                 "ports",
@@ -309,7 +317,8 @@ internal static class SpecFields
                 new StringListCodec(new ListSchema(Codecs.Word.Schema, "a list of failure domains")),
                 s => s.Spread,
                 (s, spread) => s with { Spread = spread },
-                "failure domains over which instances are spread, the widest first: `datacenter`, `group` or the key of a tag. Nodes always come last",
+                "failure domains over which instances are spread, the widest first: `datacenter`, `group` or the key "
+                    + "of a tag. Within a domain, instances are always spread over nodes",
                 always: 1,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -319,7 +328,9 @@ internal static class SpecFields
                 Codecs.Choice<HomePolicy>("wait anywhere", "move", fourth: "standby"),
                 s => s.Home,
                 (s, home) => s with { Home = home },
-                "when its node is dead: `wait` for the node, which has its data, fail over to its [`standby`](data.md#standbys), or start `anywhere` with an empty folder. `move` also waits, but leaves a drained node together with its data",
+                "what an instance does when its node is dead: `wait` for the node, which has its data, fail over to "
+                    + "its [`standby`](data.md#standbys), or start `anywhere` with an empty folder. `move` is like `wait`, "
+                    + "but a drain moves the instance with its data",
                 always: 1,
                 scope: KeyScope.Component
             )
@@ -328,7 +339,9 @@ internal static class SpecFields
                 Codecs.Flag,
                 s => s.Exclusive,
                 (s, exclusive) => s with { Exclusive = exclusive },
-                "never run an instance twice, even briefly. With `home: anywhere` or `standby` it needs a lease, and is stopped on its old node before it starts elsewhere. Use `false` for a service that keeps no data, such as a web server: it then keeps running without a leader",
+                "never run an instance twice, even briefly. With `home: anywhere` or `standby` the instance needs a "
+                    + "lease, and is stopped on its old node before it starts elsewhere. Use `false` for a service that "
+                    + "keeps no data, such as a web server. Such a service keeps running without a leader",
                 always: 1,
                 scope: KeyScope.Component
             )
@@ -337,7 +350,10 @@ internal static class SpecFields
                 PolicyCodecs.Restart,
                 s => s.Restart,
                 (s, restart) => s with { Restart = restart },
-                "delays after a crash: `first_delay` (500ms), doubled each time up to `last_delay` (30s). `loop_crashes` (5) within `loop_window` (1m) are a crash loop, and so are two runs in a row that never passed their checks. An instance that fails its checks is restarted too, unless `unhealthy: false`. `retries` is how often a run-once instance is retried after a failure",
+                "delays after a crash: `first_delay` (500ms), doubled each time up to `last_delay` (30s). A crash loop "
+                    + "is `loop_crashes` (5) crashes within `loop_window` (1m), or two runs in a row that never passed their "
+                    + "checks. An instance that fails its checks is restarted too, unless `unhealthy: false`. `retries` is "
+                    + "how often a run-once instance is retried after a failure",
                 "as stated; `retries`: unlimited, 0 with a `schedule`",
                 always: 1,
                 isHotReloadable: true
@@ -357,7 +373,9 @@ internal static class SpecFields
                 Codecs.Word.Schema,
                 WithUser,
                 (s, _) => s.UserAndGroup is { } user ? YamlNodes.From(user) : null,
-                "the user to run as, by name or number; for a container also `USER:GROUP`. The data changes owner when this key is added or changed, and returns to its previous owners when it is removed; a file with a hard link outside the data folder is not changed",
+                "the user to run as, by name or number; for a container also `USER:GROUP`. When this key is added or "
+                    + "changed, the user becomes the owner of the data. When the key is removed, the previous owners are "
+                    + "restored. A file with a hard link outside the data folder is not changed",
                 "the daemon's user, or the image's user"
             )
             .AddStored("user", Codecs.TextOrNone(), s => s.User, (s, user) => s with { User = user }, always: 1)
@@ -455,7 +473,7 @@ internal static class SpecFields
                 Codecs.Flag,
                 s => s.Backup,
                 (s, backup) => s with { Backup = backup },
-                "whether cluster-wide backups include its data. `pryvd backup create NAME` backs it up in any case",
+                "whether cluster-wide backups include the component's data. `pryvd backup create NAME` always backs it up",
                 since: 2,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -494,7 +512,8 @@ internal static class SpecFields
                 new NumberSchema(1, SpecLimits.PartCount),
                 (s, _) => s,
                 (s, _) => s.Count == 1 ? null : YamlNodes.From(s.Count),
-                "number of processes of this part in each instance, such as workers that share a queue. The additional ones are called `worker-2`, `worker-3`, ... Only the first has the ports and hooks of the part",
+                "number of processes of this part in each instance, such as workers that share a queue. The additional "
+                    + "processes are called `worker-2`, `worker-3`, ... Only the first has the ports and hooks of the part",
                 "1",
                 KeyScope.Part
             )
@@ -559,8 +578,9 @@ internal static class SpecFields
                 new OptionalCodec<ScheduleSpec>(PolicyCodecs.Schedule),
                 s => s.Schedule,
                 (s, schedule) => s with { Schedule = schedule },
-                "when it runs, in cron syntax: `\"0 3 * * *\"`, or `{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see below](#components-that-run-at-set-times)",
-                "it runs all the time",
+                "when the component runs, in cron syntax: `\"0 3 * * *\"`, or "
+                    + "`{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see below](#components-that-run-at-set-times)",
+                "the component runs continuously",
                 since: 3,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -570,7 +590,8 @@ internal static class SpecFields
                 Codecs.TimeOrNone,
                 s => s.StandbyMs,
                 (s, ms) => s with { StandbyMs = ms },
-                "how often its data is copied to a standby on another node, such as `1m`, or `none`, [see data.md](data.md#standbys)",
+                "how often the instance's data is copied to a standby on another node, such as `1m`, or `none`, [see "
+                    + "data.md](data.md#standbys)",
                 "the setting `pryvd.standby`; `1m` with `home: standby`",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
@@ -601,7 +622,8 @@ internal static class SpecFields
                 Codecs.WordList("a list of names"),
                 s => s.Networks,
                 (s, names) => s with { Networks = names },
-                "containers find the programs of other components under their short names if both list the same name here, [see network.md](network.md#names)",
+                "names of shared networks. Containers of components that list the same network find each other by "
+                    + "their short names, [see network.md](network.md#names)",
                 isHotReloadable: true
             )
             .Add(
@@ -630,8 +652,9 @@ internal static class SpecFields
                 Codecs.Choice<UpdateOrder>(),
                 s => s.UpdateOrder,
                 (s, order) => s with { UpdateOrder = order },
-                "with `start_first`, a new version starts beside the old one and gets the requests when it is healthy, "
-                    + "[see daily.md](daily.md#updates-without-a-gap). With `stop_first`, the old process stops first",
+                "with `start_first`, the new version starts while the old one still runs, and gets the requests when "
+                    + "it is healthy, [see daily.md](daily.md#updates-without-a-gap). With `stop_first`, the old process "
+                    + "stops first",
                 "`stop_first`",
                 isHotReloadable: true
             )

@@ -25,7 +25,7 @@ public sealed record UserTombstone(
 {
     /// <summary>Creates the summary tombstone that replaces all pruned tombstones of an instance.</summary>
     public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) =>
-        new(instance, "", "people whom the cluster does not remember any more", removedAt, beforeMs, IsDeletionPending: true);
+        new(instance, "", "removed users whose names the cluster no longer records", removedAt, beforeMs, IsDeletionPending: true);
 
     public bool IsUnnamed => Key.Length == 0;
 }

@@ -43,8 +43,9 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         if (request.Names.FirstOrDefault(name => !incidents.Any(item => IncidentPlanner.Matches(item, name))) is { } unknown)
         {
             throw Errors.NotFound(
-                $"There is no data loss or ended incident for '{Model.Clip.To(unknown, Model.Names.MaxName)}'; nothing was changed. "
-                    + "Other alerts end when their cause is fixed, and 'pryvd notify silence' stops their notifications."
+                $"There is no data loss or ended incident for '{Model.Clip.To(unknown, Model.Names.MaxName)}'; nothing "
+                    + "was changed. Other alerts end when their cause is fixed, and 'pryvd notify silence' stops their "
+                    + "notifications."
             );
         }
 

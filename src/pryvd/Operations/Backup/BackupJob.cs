@@ -146,8 +146,8 @@ public static class BackupJob
         {
             var other = JobOn(input.State, names[at], job.Id)!;
             return input.Waited > BusyTimeout
-                ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is working on it")
-                : StepResult.Wait($"waiting for job {other.Id} ({other.Kind}), which is working on {DisplayName(names[at])}");
+                ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is using it")
+                : StepResult.Wait($"waiting for job {other.Id} ({other.Kind}), which is using {DisplayName(names[at])}");
         }
 
         var reordered =
@@ -156,7 +156,7 @@ public static class BackupJob
                 : job.With(SubjectNames, [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]);
         if (NodeOf(input, name) is not { } node || IsDeadOrRemoved(input, node))
         {
-            return Skip(reordered, at, name, "it is not on any running node");
+            return Skip(reordered, at, name, "the instance is not on any running node");
         }
 
         if (ResidencyViolation(input.State, name, node) is { } violation)
@@ -188,7 +188,7 @@ public static class BackupJob
             return Skip(reordered, at, name, $"{NameOf(input, node)} is not responding");
         }
 
-        return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which has {DisplayName(name)}");
+        return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which hosts {DisplayName(name)}");
     }
 
     /// <summary>
@@ -206,7 +206,8 @@ public static class BackupJob
             && state.Nodes.Find(home) is { } homeNode
             && DataResidency.TagOf(homeNode, key) is var homeTag
             && homeTag != DataResidency.TagOf(node, key)
-            ? $"its data must stay in its {key} ('stays_in' of {component}), but the backup repository is on {repositoryNode}, which is outside it"
+            ? $"the instance's data must stay in its {key} ('stays_in' of {component}), but the backup repository is on "
+                + $"{repositoryNode}, which is in a different one"
             : null;
     }
 

@@ -157,8 +157,8 @@ public static class CloneJob
 
             return input.Waited > PlacementTimeout
                 ? StepResult.RollBack(
-                    $"no node can take {unplaced[0]}. It has the resources, constraints and 'stays_in' of {job.Get(Job.CloneOf)}, "
-                        + "and without isolation also its fixed ports"
+                    $"no node can take {unplaced[0]}. The clone needs the same resources, constraints and 'stays_in' as "
+                        + $"{job.Get(Job.CloneOf)}. Without isolation it also needs the same fixed ports"
                 )
                 : StepResult.Wait($"choosing nodes for {clone.Name}");
         });

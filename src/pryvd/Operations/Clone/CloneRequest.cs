@@ -44,7 +44,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
 
         if (component.Spec.Count == 0)
         {
-            throw Errors.Invalid($"{name} cannot be cloned: it has no instances, or one on each node.");
+            throw Errors.Invalid($"{name} cannot be cloned: it has no instances, or has an instance on each node.");
         }
 
         var next = files.FirstOrDefault(spec => spec.Name == component.Name);
@@ -70,14 +70,15 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
 
         if (Current.KeepsData && (Current.Parts.Count > 0) != (Next.Parts.Count > 0))
         {
-            throw Errors.Conflict($"The new version of {Current.Name} would not find its data: parts use other folders.");
+            throw Errors.Conflict($"The new version of {Current.Name} would not find its data, because a component with parts uses different "
+                + "folders.");
         }
 
         var next = SpecOf(Next with { Count = Current.Count }, isIsolated);
         return SpecJson.Write(next).Length <= MaxSpecCharacters
             ? RehearsalJob.Create(clone, next, Request.Keep)
             : throw Errors.Invalid(
-                $"A rehearsal takes a component of at most {MaxSpecCharacters >> 10} KiB, including templates."
+                $"A rehearsal supports a component file of at most {MaxSpecCharacters >> 10} KiB, including templates."
             );
     }
 
@@ -99,7 +100,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         if (Request.Sources.Count != Current.Count)
         {
             throw Errors.Conflict(
-                $"{Current.Name} has {Current.Count} instances, but {Request.Sources.Count} copies were named."
+                $"{Current.Name} has {Current.Count} instances, but {Request.Sources.Count} copies were specified."
             );
         }
 

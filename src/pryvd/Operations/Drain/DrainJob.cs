@@ -86,7 +86,7 @@ public static class DrainJob
                 ? StepResult.Wait(WaitForStandby(job, input, assignment))
                 : new StepResult(
                     StepOutcome.Fail,
-                    $"the drain of {node.Name} was ended while the standby of {assignment.Instance} was still there"
+                    $"the drain of {node.Name} was cancelled while the standby of {assignment.Instance} was still on the node"
                 );
         }
 
@@ -101,7 +101,8 @@ public static class DrainJob
             )
             : new StepResult(
                 StepOutcome.Fail,
-                $"{node.Name} is {PreviousNodeState.Desired(node).Word()} now: the drain was cancelled while {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there"
+                $"{node.Name} is {PreviousNodeState.Desired(node).Word()} now: the drain was cancelled while "
+                    + $"{JobMessages.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still on the node"
             );
     }
 
@@ -129,8 +130,8 @@ public static class DrainJob
     {
         if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose home is unavailable; "
-                + $"waits until the home is back or 'pryvd component failover {assignment.Instance}' has run";
+            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose home is unavailable; waits until the "
+                + $"home node is back or 'pryvd component failover {assignment.Instance}' has run";
         }
 
         return $"waits until another node has a complete standby of {assignment.Instance}; "

@@ -108,11 +108,11 @@ public static class MoveJob
         }
         else if (from is null || !input.IsResponsive(assignment.Node))
         {
-            error = $"its current node {from?.Name ?? assignment.Node.Value} does not answer";
+            error = $"the instance's current node {from?.Name ?? assignment.Node.Value} does not answer";
         }
         else if (input.State.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost)
         {
-            error = $"its data is lost: {lost.Detail}";
+            error = $"the instance's data is lost: {lost.Detail}";
         }
         else if (assignment.Spec.OnEachNode)
         {
@@ -120,7 +120,7 @@ public static class MoveJob
         }
         else if (assignment is { Wanted: true, Spec.Schedule: not null })
         {
-            error = "its scheduled run is in progress; it can move when the run has finished";
+            error = "the instance's scheduled run is in progress; it can move when the run has finished";
         }
         else if (requested is null && job.Get(To).Length > 0)
         {
@@ -128,7 +128,7 @@ public static class MoveJob
         }
         else if (requested?.Id == assignment.Node)
         {
-            error = "it is already on that node";
+            error = "the instance is already on that node";
         }
 
         var destination = error is null
@@ -208,7 +208,7 @@ public static class MoveJob
             return input.ResultOf(work) switch
             {
                 { State: WorkState.Done } when assignment.Changed.Value > work.AssignedAt => StepResult.Wait(
-                    "the instance changed in the meantime, so its data is compared again"
+                    "the instance changed in the meantime, so its data is compared with the copy again"
                 ) with
                 {
                     Job = job with { Work = null },
@@ -226,7 +226,7 @@ public static class MoveJob
         StepResult.RollBack($"one of the nodes {job.Get(From)} and {job.Get(To)} does not answer");
 
     private static JobDecision Stop(Job job, StepInput input, Assignment assignment, Node target) =>
-        input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves it to node {target.Name}");
+        input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves the instance to node {target.Name}");
 
     private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node target)
     {
@@ -299,7 +299,9 @@ public static class MoveJob
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
             ? Fail(
-                $"{instance} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. 'pryvd component move {instance} --to {job.Get(From)}' moves it back"
+                $"{instance} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not "
+                    + $"healthy on that node: {status?.Detail ?? "its node has reported nothing"}. "
+                    + $"'pryvd component move {instance} --to {job.Get(From)}' moves the instance back"
             )
             : StepResult.Wait(job.Message);
     }

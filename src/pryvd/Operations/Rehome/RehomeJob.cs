@@ -65,13 +65,13 @@ public static class RehomeJob
         {
             return StepResult.Wait($"stopping {instance} on its previous node") with
             {
-                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns it to another node")],
+                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns the instance to another node")],
             };
         }
 
         if (!input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {instance} has definitely stopped on its previous node");
+            return StepResult.Wait($"waiting until {instance} is known to have stopped on its previous node");
         }
 
         return StepResult.Done($"{instance} is on {to.Name}, still without its data") with

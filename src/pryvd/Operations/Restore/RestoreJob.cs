@@ -196,7 +196,7 @@ public static class RestoreJob
             }
 
             return job.Get(Failure).Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
-                ? StepResult.RollBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
+                ? StepResult.RollBack($"{NodeOf(input, running)}, which hosts {running.Instance}, does not answer")
                 : StepResult.Wait($"waiting until {running.Instance} has stopped");
         });
 
@@ -215,7 +215,7 @@ public static class RestoreJob
             }
 
             var done = job with { Work = null };
-            var replaced = input.Replaced(assignment, $"job {job.Id} replaced its data");
+            var replaced = input.Replaced(assignment, $"job {job.Id} replaced the instance's data");
             return (input.ResultOf(work), mode) switch
             {
                 ({ State: WorkState.Done } result, Restored) => StepResult.Done() with
@@ -263,7 +263,8 @@ public static class RestoreJob
         {
             var stoppedMs = Math.Max(copyMs, StandbySchedule.StoppedAtMs(input.State, assignment) ?? input.NowMs);
             var interval =
-                $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} are only in the former data";
+                $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} exist only in the "
+                    + "previous data, which was set aside";
             next = next.With(Notice, next.Get(Notice).Length == 0 ? interval : $"{interval}. {next.Get(Notice)}");
         }
 
@@ -274,7 +275,7 @@ public static class RestoreJob
             return put with { Job = next };
         }
 
-        var returned = input.Decide(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled its data back");
+        var returned = input.Decide(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled the instance's data back");
         return put with { Job = next.With(RolledBack, true), Instances = [returned, .. put.Instances] };
     }
 
@@ -332,7 +333,8 @@ public static class RestoreJob
             {
                 return StartRollback(
                     job,
-                    $"it did not become healthy with the data of {NameOf(job)} ({status?.Detail ?? "its node has reported nothing"})"
+                    $"the instance did not become healthy with the data of {NameOf(job)} "
+                        + $"({status?.Detail ?? "its node has reported nothing"})"
                 );
             }
 
@@ -429,7 +431,7 @@ public static class RestoreJob
 
         var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartTimeout);
         return result.Outcome == StepOutcome.Done
-            ? StepResult.Wait($"{copy.Instance} replicates from scratch") with
+            ? StepResult.Wait($"{copy.Instance} copies all data from its primary again") with
             {
                 Job = next,
             }

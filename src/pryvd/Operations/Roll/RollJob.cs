@@ -95,7 +95,7 @@ public static class RollJob
 
         if (node.Id == input.Leader && input.MayHandOver)
         {
-            return new StepResult(StepOutcome.HandOver, $"{node.Name} is the leader, so another node takes over first");
+            return new StepResult(StepOutcome.HandOver, $"{node.Name} is the leader, so another node takes over leadership first");
         }
 
         var reboots = job.Get(Reboot);
@@ -210,7 +210,7 @@ public static class RollJob
             }
             : new StepResult(
                 StepOutcome.Halt,
-                $"{node.Name} is {PreviousNodeState.Desired(node).Word()}: it was returned to service in the meantime"
+                $"{node.Name} is {PreviousNodeState.Desired(node).Word()}: the node was returned to service in the meantime"
             );
 
     private static StepResult WithNode(Job job, StepInput input, Func<Node, StepResult> step) =>

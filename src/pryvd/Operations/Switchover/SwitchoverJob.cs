@@ -108,7 +108,9 @@ public static class SwitchoverJob
                 Job = job.With(Successor, successor.Instance),
             }
             : Fail(
-                $"{primary.Instance} stays the primary: {(job.Get(SuccessorNode).Length > 0 ? $"node {job.Get(SuccessorNode)} has no" : "there is no")} other copy that is healthy; 'pryvd component show {primary.Instance.Component}' shows them"
+                $"{primary.Instance} stays the primary: "
+                    + $"{(job.Get(SuccessorNode).Length > 0 ? $"node {job.Get(SuccessorNode)} has no" : "there is no")} other "
+                    + $"replica that is healthy; 'pryvd component show {primary.Instance.Component}' shows the replicas"
             );
     }
 
@@ -150,7 +152,7 @@ public static class SwitchoverJob
         {
             return input.IsFenced(primary)
                 ? Promote(job, input, primary, successor)
-                : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} has definitely stopped");
+                : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} is known to have stopped");
         }
 
         if (!CanTakeOver(successor, input) || !input.IsResponsive(primary.Node))
@@ -214,7 +216,7 @@ public static class SwitchoverJob
                 input.Decide(
                     successor,
                     JobDecision.MakePrimary,
-                    $"job {job.Id} made it the primary in place of {primary.Instance}"
+                    $"job {job.Id} made this replica the primary in place of {primary.Instance}"
                 ) with
                 {
                     PrimaryChanged = primary.Changed,

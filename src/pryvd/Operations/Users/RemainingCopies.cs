@@ -48,7 +48,7 @@ public static class RemainingCopies
         {
             { MountPoint.Length: > 0 } => ("data that contains a mount point, which must be deleted manually,", false),
             { AwaitsHealth: true } => (
-                $"the former data of {copy.Instance}, kept until the instance is healthy on its new node,",
+                $"the previous data of {copy.Instance}, kept until the instance is healthy on its new node,",
                 false
             ),
             { Role: CopyRole.Home, Reason: CopyReason.Unassigned } => (
@@ -68,12 +68,12 @@ public static class RemainingCopies
                 $"the standby of {copy.Instance}, until it has been refreshed twice after the deletion,",
                 false
             ),
-            { Role: CopyRole.Standby } => ($"the former standby of {copy.Instance}", true),
+            { Role: CopyRole.Standby } => ($"the previous standby of {copy.Instance}", true),
             { Role: CopyRole.PreUpdate } => ($"the data of {copy.Instance} from before an update", true),
             { Role: CopyRole.Staging } => ($"the working copy of job {copy.Job}, until that job ends,", false),
             { Role: CopyRole.Trash } => ("data that is being deleted", false),
             { Role: CopyRole.Orphaned } => ("an orphaned folder, which must be deleted manually,", false),
-            _ => ($"the former data of {copy.Instance}", true),
+            _ => ($"the previous data of {copy.Instance}", true),
         };
         var untilMs = hasEnd && copy.ExpiresMs is { } expiresMs ? Math.Max(expiresMs, nowMs) : 0;
         var folder = copy.Role == CopyRole.PreUpdate ? copy.DataFolder : copy.Folder;

@@ -129,7 +129,8 @@ public static class UserEraseJob
                 Job = AddRemaining(
                     job.With(InstanceIndex, nextIndex),
                     0,
-                    $"the data in {assignment.Instance}, which is not running; the data is deleted at the next start, before any request is served, and until then new copies of the instance contain it too"
+                    $"the data in {assignment.Instance}, which is not running. The data is deleted at the next start, "
+                        + "before any request is served. Until then, new copies of the instance contain it too"
                 ),
                 Users = removal,
             };
@@ -309,19 +310,19 @@ public static class UserEraseJob
         var eventsEndMs = input.NowMs + (long)TimeSpan.FromHours(input.State.Settings.EventsMaxAgeHours).TotalMilliseconds;
         var rememberedUntilMs = RetentionSpan.MaxRetention(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
         job = AddRemaining(job, eventsEndMs, "the name in events");
-        job = AddRemaining(job, 0, $"the name in jobs, this one included, until more than {Limits.Jobs} later jobs have ended");
+        job = AddRemaining(job, 0, $"the user's name in job records, including this job, until more than {Limits.Jobs} later jobs have ended");
         job = AddRemaining(
             job,
             rememberedUntilMs,
-            "the name in the list of removed users, which is used to clean older copies when they are restored"
+            "the user's name in the list of removed users; the list is needed to delete the user's data from restored copies"
         );
-        job = AddRemaining(job, 0, "the name in the logs of the nodes and in the audit log, until they are rotated");
+        job = AddRemaining(job, 0, "the user's name in the logs of the nodes and in the audit log, until they are rotated");
         return backups.To.Length == 0
             ? job
             : AddRemaining(
                 job,
                 0,
-                "the name in each backup of the cluster's state that is made while the state contains it, until that backup expires"
+                "the user's name in backups of the cluster's state that contain it, until those backups expire"
             );
     }
 

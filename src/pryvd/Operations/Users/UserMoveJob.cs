@@ -123,7 +123,8 @@ public static class UserMoveJob
                     },
                 { Outcome: StepOutcome.Done, Job: { } next }
                     when next.Get(Cursor).Length == 0 && input.Waited > job.Get(Frozen) => StepResult.RollBack(
-                    $"copying {job.Get(UserText)}'s data takes {Seconds(input.Waited)}, longer than the writes of {job.Get(UserText)} may be frozen; {RaiseLimitHint}"
+                    $"copying {job.Get(UserText)}'s data takes {Seconds(input.Waited)}, which exceeds the time for "
+                        + $"which the writes of {job.Get(UserText)} may be frozen; {RaiseLimitHint}"
                 ),
                 { Outcome: StepOutcome.Done, Job: { } next } result => result with
                 {
@@ -255,8 +256,8 @@ public static class UserMoveJob
         {
             return new StepResult(
                 StepOutcome.Fail,
-                $"{job.Get(To)} failed over to a standby from before {job.Get(UserText)} had moved there, and may lack the data. "
-                    + $"{job.Get(From)} keeps its copy, which is not deleted"
+                $"{job.Get(To)} failed over to a standby that was made before {job.Get(UserText)} moved to it, and may "
+                    + $"lack the user's data. {job.Get(From)} keeps its copy, which is not deleted"
             );
         }
 
@@ -278,7 +279,8 @@ public static class UserMoveJob
         {
             return new StepResult(
                 StepOutcome.Fail,
-                $"{job.Get(To)} lost its node after {job.Get(UserText)} had moved there; {job.Get(From)} keeps its old copy, which will not be deleted"
+                $"{job.Get(To)} lost its node after {job.Get(UserText)} had moved to it; {job.Get(From)} keeps its old "
+                    + "copy, which will not be deleted"
             );
         }
 

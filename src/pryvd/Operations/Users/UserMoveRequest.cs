@@ -36,7 +36,9 @@ internal static class UserMoveRequest
         if (!request.MayLeave && !DataResidency.Allows(state, user.Instance, target))
         {
             throw Errors.Conflict(
-                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it. 'pryvd user move --may-leave' overrides that."
+                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)} ('stays_in' of "
+                    + $"{user.Component}), and {target} is in a different one. 'pryvd user move --may-leave' overrides this "
+                    + "restriction."
             );
         }
 

@@ -147,8 +147,10 @@ internal static class UserRequests
             )
             {
                 throw Errors.Conflict(
-                    $"{group.Key} is not running, and may still have data of the removed user {due.Name}. It deletes that data at its next start, even if the name has been reused, so no users were added. "
-                        + $"If you need that data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. Then start {group.Key}, and add {due.Name} when it is healthy."
+                    $"{group.Key} is not running, and may still have data of the removed user {due.Name}. The instance "
+                        + "deletes all data under that name at its next start, so no users were added. If you need that "
+                        + $"data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. Then start "
+                        + $"{group.Key}, and add {due.Name} when it is healthy."
                 );
             }
         }

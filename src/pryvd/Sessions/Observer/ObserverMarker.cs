@@ -26,7 +26,8 @@ internal static class ObserverMarker
             && long.TryParse(text.AsSpan(Header.Length).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
             ? new Epoch(epoch)
             : throw new SessionException(
-                $"{folder.ObserverPath} has invalid content. Delete it, and the node will fetch its state from its peers again."
+                $"{folder.ObserverPath} has invalid content. Delete the file, and the node will fetch its state from "
+                    + "its peers again."
             );
     }
 

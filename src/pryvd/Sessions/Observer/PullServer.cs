@@ -31,7 +31,7 @@ internal static class PullServer
 
         if (!session.MayServe)
         {
-            throw Reject(session, child, StatusCode.Unavailable, "it has no upstream of its own now");
+            throw Reject(session, child, StatusCode.Unavailable, "the node currently has no upstream itself");
         }
 
         var members = session.Configuration.Members.Count;
@@ -40,7 +40,7 @@ internal static class PullServer
                 session,
                 child,
                 StatusCode.ResourceExhausted,
-                session.Leads ? "it is the leader and serves only a few observers" : "all of its observer slots are in use"
+                session.Leads ? "the node is the leader and serves only a few observers" : "the node already serves the maximum number of observers"
             );
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);
         try
@@ -49,7 +49,7 @@ internal static class PullServer
         }
         catch (OperationCanceledException) when (slot.Ended.IsCancellationRequested && !cancel.IsCancellationRequested)
         {
-            throw Reject(session, child, StatusCode.Unavailable, "the observer's slot was reclaimed");
+            throw Reject(session, child, StatusCode.Unavailable, "the node has stopped serving this observer");
         }
         catch (Exception failure)
             when (failure

@@ -61,10 +61,10 @@ internal sealed class PullStream(
                 && !stop.IsCancellationRequested
             )
         {
-            throw Failed($"it sent nothing for {PullLimits.UpstreamTimeout.TotalSeconds} s");
+            throw Failed($"the upstream node sent nothing for {PullLimits.UpstreamTimeout.TotalSeconds} s");
         }
 
-        throw Failed("it closed the stream");
+        throw Failed("the upstream node closed the stream");
     }
 
     private PullRequest Request() =>
@@ -84,7 +84,7 @@ internal sealed class PullStream(
         if (frame.NewerEpoch > session.Epoch.Value)
         {
             session.ReportNewerEpoch(new Epoch(frame.NewerEpoch));
-            throw Failed($"it is in epoch {frame.NewerEpoch}, and this node is in epoch {session.Epoch}");
+            throw Failed($"the upstream node is in epoch {frame.NewerEpoch}, and this node is in epoch {session.Epoch}");
         }
 
         session.UpdateUpstream(new UpstreamStatus(upstream, planned, frame.Standing ?? new Standing(), Stopwatch.GetTimestamp()));
@@ -107,13 +107,13 @@ internal sealed class PullStream(
     {
         if (frame.Standing.Depth >= PullLimits.MaxDepth)
         {
-            throw Failed($"it is {frame.Standing.Depth} hops away from a member");
+            throw Failed($"the upstream node is {frame.Standing.Depth} hops away from a member");
         }
 
         var hasData = frame.Entries is not null || frame.Snapshot is not null;
         if (!hasData && frame.Standing.AgeMs > PullLimits.MaxLeaderContactAge.TotalMilliseconds)
         {
-            throw Failed($"it has not heard from a leader for {frame.Standing.AgeMs} ms");
+            throw Failed($"the upstream node has not heard from a leader for {frame.Standing.AgeMs} ms");
         }
     }
 
@@ -123,7 +123,8 @@ internal sealed class PullStream(
         if (pulled.First != applied.Index.Value + 1 || pulled.Entries.Count == 0)
         {
             throw Failed(
-                $"it sent {pulled.Entries.Count} entries starting at {pulled.First}, but this node has applied up to {applied.Index}"
+                $"the upstream node sent {pulled.Entries.Count} entries starting at {pulled.First}, but this node has "
+                    + $"applied up to {applied.Index}"
             );
         }
 

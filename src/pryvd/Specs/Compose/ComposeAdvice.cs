@@ -36,11 +36,11 @@ internal static class ComposeAdvice
         ),
         ("driver_opts mac_address network_mode networks", Network),
         ("extends", MissingService),
-        ("external_links links", "service names are not host names in pryvd; see the notes on environment"),
+        ("external_links links", "service names are not host names in pryvd; see the notes on 'environment'"),
         ("healthcheck.test", "a health check defined in the image is not imported; write it under 'checks'"),
         ("healthcheck.start_interval", "a check has only one interval; see 'every'"),
         ("logging.driver logging.options", "output is kept on the node and shown by 'pryvd logs'; no action is needed"),
-        ("models provider", "define it as a separate component, and pass its address in environment"),
+        ("models provider", "define the other service as a separate component, and pass its address under 'environment'"),
         (
             "post_start pre_start pre_stop",
             "has no equivalent; run the command in the image's start script, or in a 'run: once' part that this part waits for"

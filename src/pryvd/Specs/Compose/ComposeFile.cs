@@ -140,7 +140,7 @@ public static class ComposeFile
         document.Take("version");
         if (document.Text("name") is not null)
         {
-            document.AddNote("name", "component names are cluster-wide; rename any that another application also uses");
+            document.AddNote("name", "component names are cluster-wide; rename a component if another application uses the same name");
         }
 
         foreach (var (name, volume) in (document.Take("volumes") as YamlMap)?.Entries ?? [])
@@ -150,7 +150,8 @@ public static class ComposeFile
                 document.AddNote(
                     name.At,
                     "volumes",
-                    "in pryvd a volume is a folder on the node of its instance; copy the existing data there, see docs/import.md"
+                    "in pryvd a volume is a folder on the node of its instance; copy the existing data into that "
+                        + "folder; see docs/import.md"
                 );
             }
         }

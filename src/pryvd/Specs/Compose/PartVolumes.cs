@@ -132,14 +132,17 @@ internal sealed partial class PartVolumes
         {
             AddNote(
                 volume,
-                $"{volume.Source} stays a folder of the machine, but the project's data is in the instance's home, so {_service.Name} does not see the live data at {volume.Target}; mount the volumes themselves, or use 'pryvd backup setup'"
+                $"{volume.Source} stays a folder of the machine, but the project's data is in the instance's home. "
+                    + $"Therefore {_service.Name} does not see the live data at {volume.Target}. Mount the volumes "
+                    + "themselves, or use 'pryvd backup setup'"
             );
         }
         else if (!volume.IsReadOnly && !RuntimePaths().IsMatch(volume.Source) && volume.Propagation.Length == 0)
         {
             AddNote(
                 volume,
-                $"{volume.Source} stays on the machine, so what {_service.Name} writes there does not move with the instance and is not backed up; use a volume for data, or add :ro"
+                $"{volume.Source} stays on the machine, so data that {_service.Name} writes to it does not move with "
+                    + "the instance and is not backed up; use a volume for data, or add :ro"
             );
         }
     }
@@ -176,7 +179,8 @@ internal sealed partial class PartVolumes
         {
             AddNote(
                 volume,
-                $"{volume.Source} is mounted read-only; if the program changes it, mount its folder instead, otherwise add :ro"
+                $"{volume.Source} is mounted read-only; if the program changes the file, mount its folder instead. "
+                    + "Otherwise add :ro"
             );
         }
     }
@@ -220,7 +224,7 @@ internal sealed partial class PartVolumes
         {
             if (folder.IsFile)
             {
-                AddNote(volume, $"{_service.Name} does not see the live file at {target}; mount that file by itself");
+                AddNote(volume, $"{_service.Name} does not see the live file at {target}; mount that file separately");
             }
             else
             {
@@ -275,7 +279,8 @@ internal sealed partial class PartVolumes
             {
                 AddNote(
                     volume,
-                    $"the component already has its own copy of {volume.Source}, which its program may have changed; copy any new files into its home manually"
+                    $"the component already has its own copy of {volume.Source}, which its program may have changed; "
+                        + "copy any new files into the instance's home manually"
                 );
             }
 
@@ -294,7 +299,8 @@ internal sealed partial class PartVolumes
         {
             _service.Keys.AddMissingData(
                 volume.At,
-                $"{volume.Source} {obstacle}, so its changes no longer reach {_service.Name}; move that out of the folder, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
+                $"{volume.Source} {obstacle}, so its changes no longer reach {_service.Name}. Move the offending files "
+                    + $"out of the folder, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
             );
         }
         else if (obstacle.Length > 0 && !_folders.IsKnown(volume))
@@ -334,7 +340,9 @@ internal sealed partial class PartVolumes
         {
             _service.Keys.AddMissingData(
                 volume.At,
-                $"{volume.Source} had {before} files and now has {content.Files}, so the others would be removed in the cluster; to keep them, restore them here, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
+                $"{volume.Source} had {before} files and now has {content.Files}, so the missing files would be removed "
+                    + $"in the cluster. To keep them, restore them in the local folder, or put 'x-pryvd: {{ bundles: [] }}' "
+                    + "into the service to stop sending the folder"
             );
         }
     }

@@ -175,14 +175,18 @@ internal sealed partial class ProjectFolders
                 var mount = successor ?? added[0];
                 document.AddMissingData(
                     mount.Volume.At,
-                    $"{mount.Volume.Source} would start empty, and the folder {name} would no longer be mounted. pryvd has no record of where that folder came from; to keep its data, apply the previous compose file once, and then this one"
+                    $"{mount.Volume.Source} would start empty, and the folder {name} would no longer be mounted. pryvd "
+                        + "has no record of where that folder came from. To keep its data, apply the previous compose file "
+                        + "once, and then this file"
                 );
             }
             else if (successor is not null && MayHaveBeenMoved(source!, successor.Volume))
             {
                 document.AddMissingData(
                     successor.Volume.At,
-                    $"{successor.Volume.Source} would start empty, because the data of {Names.Display(source!)} is in the cluster and does not follow a local rename; to keep the data, keep {Names.Display(source!)} in the file"
+                    $"{successor.Volume.Source} would start empty, because the data of {Names.Display(source!)} is "
+                        + "stored in the cluster and does not follow a local rename. To keep the data, keep "
+                        + $"{Names.Display(source!)} in the file"
                 );
             }
             else

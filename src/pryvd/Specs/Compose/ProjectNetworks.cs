@@ -109,7 +109,8 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         {
             document.AddNote(
                 "networks",
-                $"{string.Join(", ", internalOnly)} cannot be reached from outside in pryvd either, but can make outgoing connections, which 'internal: true' forbids in compose"
+                $"{string.Join(", ", internalOnly)} cannot be reached from outside in pryvd either, but can make "
+                    + "outgoing connections. In compose, 'internal: true' forbids them"
             );
         }
 
@@ -120,7 +121,8 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             if (definition.IsTrue("external") || definition.Peek("external") is YamlMap)
             {
                 reason =
-                    "is shared with other projects: they find each other by name if all of them run in pryvd and the private network is on ('pryvd network enable')";
+                    "is shared with other projects: the projects find each other by name if all of them run in pryvd "
+                        + "and the private network is on ('pryvd network enable')";
             }
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {

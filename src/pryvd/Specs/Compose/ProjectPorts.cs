@@ -65,7 +65,8 @@ internal sealed class ProjectPorts
                 "ports",
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than {byProtocol[0].Ports[0].Protocol}, and in pryvd a port has only one set of addresses"
+                    $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than the "
+                        + $"{byProtocol[0].Ports[0].Protocol} port, and in pryvd a port has only one set of addresses"
                 )
             );
         }

@@ -22,7 +22,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         {
             service.Keys.AddNote(
                 "depends_on",
-                "components start at the same time, and a component that fails without its dependency is restarted; to start them in order, apply the files one at a time"
+                "components start at the same time, and a component that fails without its dependency is restarted. To "
+                    + "start them in order, apply the files one at a time"
             );
         }
 
@@ -42,7 +43,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                 port => ServiceRoutes.NameOf(port, others.PortsOf(service)),
                 _component
             ),
-            "as in compose; remove this to restart an instance that fails its checks"
+            "as in compose; remove this line to restart an instance that fails its checks"
         );
         ServiceResources.Write(service, _deploy, _component);
         ServiceResources.Constraints(_deploy, _component);
@@ -72,12 +73,15 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             _component.Add(
                 "count",
                 0,
-                $"it {isolation} in compose, but would use its node's network in pryvd; 'count: {count ?? "1"}' starts it anyway"
+                $"the service {isolation} in compose, but would use its node's network in pryvd; 'count: "
+                    + $"{count ?? "1"}' starts it anyway"
             );
             service.Keys.AddNote(
                 service.Key.At,
                 service.Name,
-                $"it {isolation} in compose. In pryvd containers have full access to their node's network, so it is not started: 'count' is 0. Keep it in compose, or start it once a firewall isolates it"
+                $"the service {isolation} in compose. In pryvd containers have full access to their node's network, so "
+                    + "the service is not started: 'count' is 0. Keep it in compose, or start it after you have isolated it "
+                    + "with a firewall"
             );
         }
         else if (profiles.Count > 0)
@@ -136,7 +140,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             _component.Comment($"needs the address of {names}, but no setting here specifies it");
             service.Keys.AddNote(
                 service.DependsOn.Count > 0 ? "depends_on" : "command",
-                $"no setting specifies the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes"
+                $"no setting specifies the address of {names}, and service names do not resolve in pryvd. Set the "
+                    + "addresses in the program's own configuration, or add the names to /etc/hosts on the nodes"
             );
         }
 
@@ -154,7 +159,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                     _component.Comment($"{variable.Name}: {variable.Value}");
                     service.Keys.AddNote(
                         variable,
-                        "variable names in pryvd may contain only letters, digits and _; set it in the program's own configuration, or with ENV in your own image"
+                        "variable names in pryvd may contain only letters, digits and _; set this variable in the "
+                            + "program's own configuration, or with ENV in your own image"
                     );
                     continue;
                 }
@@ -181,14 +187,15 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     {
         if (_restart.IsOnce)
         {
-            _component.Add("run", "once", _restart.IsExplicit ? "" : "as compose does without 'restart'");
+            _component.Add("run", "once", _restart.IsExplicit ? "" : "as in compose, where a service without 'restart' is not restarted");
         }
         else if (!_restart.IsExplicit)
         {
             service.Keys.AddNote(
                 service.Key.At,
                 "restart",
-                "compose would not restart this service when it exits, but pryvd does, because the service looks like a server; use 'run: once' to leave it stopped"
+                "compose would not restart this service when it exits, but pryvd does, because the service looks like "
+                    + "a server. Use 'run: once' to leave it stopped"
             );
         }
     }
@@ -219,7 +226,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                 "ports",
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so make sure that no other program on the node uses that port"
+                    $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node "
+                        + $"without an entry under 'ports'. Make sure that no other program on the node uses that port"
                 )
             );
         }
@@ -252,7 +260,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 port.At,
                 "ports",
-                $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to change that, change the port in the program's settings"
+                $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to "
+                    + "use another port, change it in the program's settings"
             );
         }
 

@@ -36,7 +36,8 @@ internal static class ServiceData
                 service,
                 volume,
                 others.OtherServiceWithVolume(volume, service) is { } other
-                    ? $"'{other}' shares this folder in compose; in pryvd each service has its own folder. Let them exchange files over the network, or keep these services in compose"
+                    ? $"'{other}' shares this folder in compose; in pryvd each service has its own folder. Let the "
+                        + "services exchange files over the network, or keep these services in compose"
                     : "the data is not copied automatically; docs/import.md explains how to copy the files of a volume"
             );
         }
@@ -48,7 +49,8 @@ internal static class ServiceData
         else
         {
             component.Comment(
-                "home: anywhere  # it has no volumes; if it stores no data, this lets it fail over when its node is dead"
+                "home: anywhere  # the service has no volumes; if it stores no data, this line lets it fail over when "
+                    + "its node is dead"
             );
         }
 

@@ -155,7 +155,8 @@ internal sealed class ServicePart(
         {
             service.Keys.AddNote(
                 "depends_on",
-                $"waits only until '{name}' is running, because a health check defined in its image is not imported; write the check under 'checks' of that part"
+                $"waits only until '{name}' is running, because a health check defined in its image is not imported. "
+                    + "Write the check under 'checks' of that part"
             );
         }
     }
@@ -176,7 +177,7 @@ internal sealed class ServicePart(
             || all.Any(other => NetworkOf(other, all) == service.Name);
         if (order == "start-first" && (restart.IsOnce || sharesNetwork))
         {
-            _deploy.AddNote("update_config", "a service that runs once or shares a network is stopped before it is replaced");
+            _deploy.AddNote("update_config", "a service that runs once or shares a network is always stopped before its new version starts");
         }
         else if (order is "start-first" or "stop-first")
         {

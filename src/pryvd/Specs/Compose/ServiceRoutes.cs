@@ -36,7 +36,8 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
         {
             service.AddNote(
                 "labels",
-                $"{route.Host}: no route was created, because the port is not known; Traefik takes it from the image, so add it under 'expose'"
+                $"{route.Host}: no route was created, because the port is not known; Traefik takes the port from the "
+                    + "image, so add the port under 'expose'"
             );
         }
 
@@ -109,7 +110,8 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     /// <summary>Returns the note for a service that gets no route.</summary>
     /// <param name="reason">Describes the restricted traffic that the service received in compose.</param>
     public static string NoRouteAdvice(string reason) =>
-        $"the service received {reason} in compose, but a route would admit all clients, so no route was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+        $"the service received {reason} in compose, but a route would admit all clients. Therefore no route was "
+            + "created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();

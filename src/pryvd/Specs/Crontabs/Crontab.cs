@@ -61,7 +61,8 @@ public static partial class Crontab
                     file,
                     entries[0].Line,
                     entries[0].Split().First,
-                    "is treated as the program of this line, as in a user crontab; if it is a user name, import the file from its system location, /etc/crontab or /etc/cron.d"
+                    "is treated as the program of this line, as in a user crontab; if this word is a user name, import "
+                        + "the file from its system location, /etc/crontab or /etc/cron.d"
                 )
             );
         }
@@ -97,7 +98,7 @@ public static partial class Crontab
                     file,
                     entry.Line,
                     "line",
-                    "delete it from the crontab when you apply the component, or it runs twice"
+                    "delete this line from the crontab when you apply the component, or the command runs twice"
                 )
             );
             ImportValidator
@@ -149,7 +150,8 @@ public static partial class Crontab
         {
             component.Add("run", "each_boot");
             component.Group("restart", () => component.Add("retries", 0));
-            addNote("@reboot: it also runs once when it is applied; for a long-running program, remove 'run' and 'retries'");
+            addNote("@reboot: the command also runs once when the component is applied; for a long-running program, remove "
+                + "'run' and 'retries'");
             return;
         }
 

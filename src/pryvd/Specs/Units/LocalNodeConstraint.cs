@@ -20,7 +20,8 @@ internal static class LocalNodeConstraint
         {
             component.AddUnquoted(
                 "constraints",
-                $"[{{ tag: node, is: {YamlQuoting.Format(name)} }}]  # delete this line when other nodes have its programs and files, too"
+                $"[{{ tag: node, is: {YamlQuoting.Format(name)} }}]  # delete this line when other nodes also have the "
+                    + "service's programs and files"
             );
         }
         else

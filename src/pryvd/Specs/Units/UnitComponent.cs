@@ -50,7 +50,7 @@ internal sealed partial class UnitComponent(
                         _component.Add(
                             variable.Key,
                             ComposeInterpolator.ForComponent(variable.Value),
-                            variables.IsSplit(variable.Key) ? "its value is also written out in 'command'" : ""
+                            variables.IsSplit(variable.Key) ? "the variable's value is also written out in 'command'" : ""
                         )
                     )
             );
@@ -92,7 +92,8 @@ internal sealed partial class UnitComponent(
             {
                 unit.AddNote(
                     installed[0],
-                    "starts it when the machine sleeps, wakes up or shuts down, which pryvd does not do; it runs once when it is applied"
+                    "starts the unit when the machine sleeps, wakes up or shuts down. pryvd does not do that: the "
+                        + "component runs once when it is applied"
                 );
             }
 
@@ -101,7 +102,8 @@ internal sealed partial class UnitComponent(
             {
                 unit.AddNote(
                     "DefaultDependencies",
-                    $"'{depends}' lets it run early during boot; as a component it runs once pryvd has started, with the network up and other services started"
+                    $"'{depends}' lets the unit run early during boot. A component runs later, after pryvd, the network "
+                        + "and other services have started"
                 );
             }
         }
@@ -109,7 +111,9 @@ internal sealed partial class UnitComponent(
         {
             unit.AddNote(
                 unit.Text("Restart") is null ? "ExecStart" : "Restart",
-                $"systemd {(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, but pryvd always restarts it; 'run: once' leaves it stopped after exit code 0"
+                "systemd "
+                    + $"{(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, "
+                    + "but pryvd always restarts the program; 'run: once' leaves it stopped after exit code 0"
             );
         }
 

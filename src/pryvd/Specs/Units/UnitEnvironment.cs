@@ -142,7 +142,7 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
         secrets.AddNotes(
             own[line.Name],
             (secret, advice) => unit.AddNote(setting with { Key = secret }, advice),
-            $"{SecretExtractor.Command(file)} sets it for this component"
+            $"{SecretExtractor.Command(file)} sets the variable for this component"
         );
     }
 }

@@ -147,7 +147,7 @@ internal sealed partial class UnitPassthrough(
                 .Any(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files > max)
         )
         {
-            unit.AddNote(name, $"is more than this machine allows, so systemd lowers it to {max}");
+            unit.AddNote(name, $"is more than this machine allows, so systemd lowers the limit to {max}");
         }
     }
 

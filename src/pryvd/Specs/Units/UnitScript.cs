@@ -51,7 +51,8 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         {
             unit.AddNote(
                 privileged,
-                $"ran as root under systemd, but runs as '{user}' in pryvd; run it manually once on each node, or make it a separate component"
+                $"ran as root under systemd, but runs as '{user}' in pryvd; run the command manually once on each node, "
+                    + "or make it a separate component"
             );
         }
 

@@ -27,10 +27,11 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
         timer.NoteUnusedKeys();
         if (at is null)
         {
-            component.Add("count", 0, "it has no 'schedule' yet");
+            component.Add("count", 0, "the component has no 'schedule' yet");
             timer.NoteSection(
                 "Timer",
-                "this timer cannot be expressed in the five fields of cron, so 'count' is 0; write 'schedule' yourself, in several components if needed, and remove 'count'"
+                "this timer cannot be expressed in the five fields of cron, so 'count' is 0. Write 'schedule' "
+                    + "yourself, in several components if needed, and then remove 'count'"
             );
             return false;
         }

@@ -39,7 +39,7 @@ public sealed class FailingInstanceTests
         world.RunFor(9_000);
         world.Crash(world.Run(Core0)!, 3);
         world.RunFor(9_000);
-        Assert.Equal(["core/0 it exited with code 3", "core/0 it exited with code 3"], world.Restarts);
+        Assert.Equal(["core/0 the process exited with code 3", "core/0 the process exited with code 3"], world.Restarts);
 
         world.Assign(Core0, (assignment, index) =>
             assignment! with
@@ -105,7 +105,7 @@ public sealed class FailingInstanceTests
             world.RunAllEffects();
             Assert.Null(world.Run(Core0));
             Assert.Contains(
-                "its checks failed, so it was stopped: connection refused",
+                "the instance's checks failed, so it was stopped: connection refused",
                 world.Status(Core0)!.Detail,
                 StringComparison.Ordinal
             );
@@ -149,7 +149,7 @@ public sealed class FailingInstanceTests
         world.Deliver(new AgentEvent.HealthChanged(Core0, run.Run, false, "connection refused"));
         world.Crash(run, 7);
 
-        Assert.Equal((InstanceState.Backoff, "it exited with code 7"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal((InstanceState.Backoff, "the process exited with code 7"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
     }
 
     [Fact]
@@ -223,7 +223,7 @@ public sealed class FailingInstanceTests
         world.Crash(world.Run(Core0)!, 3);
         world.RunFor(5_000);
         Assert.Contains(world.Reports.SelectMany(report => report.Statuses), status =>
-            status is { State: "starting", Detail: "the last run failed: it exited with code 3" }
+            status is { State: "starting", Detail: "the last run failed: the process exited with code 3" }
         );
         Assert.Equal("", world.Status(Core0)!.Detail);
         world.Assign(Core0, (old, index) => old! with { Restart = index });
@@ -245,7 +245,7 @@ public sealed class FailingInstanceTests
         world.RunFor(5_000);
 
         Assert.Equal(
-            (InstanceState.Starting, "the last run failed: it exited with code 3; its checks have not passed yet"),
+            (InstanceState.Starting, "the last run failed: the process exited with code 3; its checks have not passed yet"),
             (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
         );
 
@@ -253,7 +253,7 @@ public sealed class FailingInstanceTests
         world.RunFor(5_000);
         world.Deliver(new AgentEvent.CheckFailing(Core0, world.Run(Core0)!.Run, "connection refused"));
         Assert.Equal(
-            "the last run failed: its checks failed, so it was stopped: connection refused",
+            "the last run failed: the instance's checks failed, so it was stopped: connection refused",
             world.Status(Core0)!.Detail
         );
     }

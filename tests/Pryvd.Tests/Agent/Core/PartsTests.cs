@@ -140,7 +140,7 @@ public sealed class PartsTests
         var world = Running();
         world.Crash(world.Run(Part("db"))!, 1);
         world.RunFor(100);
-        Assert.Contains("db: it exited with code 1", Recorded(world).Detail, StringComparison.Ordinal);
+        Assert.Contains("db: the process exited with code 1", Recorded(world).Detail, StringComparison.Ordinal);
 
         world.RunFor(10_000);
         Assert.Equal("core/0/db", world.Starts[^1].Instance.ToString());
@@ -172,7 +172,7 @@ public sealed class PartsTests
         world.RunFor(5_000);
         world.Crash(world.Run(Part("migration"))!, 4);
         world.RunFor(5_000);
-        var expected = (InstanceState.GaveUp, "migration: it exited with code 4; seed: waits until migration is done");
+        var expected = (InstanceState.GaveUp, "migration: the process exited with code 4; seed: waits until migration is done");
         Assert.Equal(expected, Recorded(world));
 
         world.Crash(world.Run(Part("db"))!, 1);

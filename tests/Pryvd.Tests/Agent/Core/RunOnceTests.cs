@@ -88,7 +88,7 @@ public sealed class RunOnceTests
         world.Crash(world.Run(Core0)!, 3);
         world.RunFor(60_000);
         Assert.Equal(
-            (2, InstanceState.GaveUp, "it exited with code 3"),
+            (2, InstanceState.GaveUp, "the process exited with code 3"),
             (world.Starts.Count, world.Status(Core0)!.State, world.Status(Core0)!.Detail)
         );
 

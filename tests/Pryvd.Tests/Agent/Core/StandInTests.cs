@@ -103,7 +103,7 @@ public sealed class StandInTests
         _world.Crash(_world.Run(Migrate)!, 1);
         Watch(3_000);
         Assert.Equal((InstanceState.Healthy, StatusReason.GivenUp), (Recorded.State, Recorded.Reason));
-        Assert.Contains("migrate failed: it exited with code 1", Recorded.Detail, StringComparison.Ordinal);
+        Assert.Contains("migrate failed: the process exited with code 1", Recorded.Detail, StringComparison.Ordinal);
 
         var starts = _world.Starts.Count;
         Update(1);

@@ -94,7 +94,7 @@ public sealed class HomeFoldersTests : IDisposable
         );
         File.Delete(Path.Combine(Home, HomeMarker.FileName));
         Assert.Contains(
-            "folders are never merged",
+            "pryvd never merges folders",
             Assert.Throws<IOException>(() => Folders.Adopt(assignment, other, _ => true, marker: null)).Message,
             StringComparison.Ordinal
         );

@@ -60,7 +60,7 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
         await _lab.KillGuardAsync();
 
         await DriverLab.Until("the process resumes", () => !ProcessTable.IsStopped(run.Pid));
-        Assert.Contains("it is unknown whether", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("may have resumed", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -49,7 +49,7 @@ public sealed class RemovedNodeCleanerTests : IDisposable
         Removed.CountHour();
         Assert.Contains("1 more hours", Check(2), StringComparison.Ordinal);
         Removed.CountHour();
-        Assert.Contains("Delete it if it is not needed", Check(0), StringComparison.Ordinal);
+        Assert.Contains("Delete the data if it is not needed", Check(0), StringComparison.Ordinal);
         Assert.Empty(logged);
 
         Assert.Equal("", Check(2));

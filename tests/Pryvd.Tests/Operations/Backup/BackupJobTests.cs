@@ -38,7 +38,7 @@ public sealed class BackupJobTests
         Assert.Equal("instance/core/2", Assert.Single(CompleteSave("core/2").Subjects));
         Step();
         Step();
-        Assert.Equal("waiting for job 2 (move), which is working on core/1", Job.Message);
+        Assert.Equal("waiting for job 2 (move), which is using core/1", Job.Message);
         Assert.Empty(Job.Subjects);
         Assert.Equal("ok", Start(MoveJob.Create(new("core", 0), null)));
         CompleteJob(2);
@@ -66,7 +66,7 @@ public sealed class BackupJobTests
         }
 
         Assert.Equal(
-            (JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is working on it"),
+            (JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is using it"),
             (Job.State, Job.Message)
         );
     }

@@ -114,7 +114,7 @@ public sealed class LostNodeTests
         Assert.Equal(
             (
                 JobState.Failed,
-                "core/1 lost its node after ana had moved there; core/0 keeps its old copy, which will not be deleted"
+                "core/1 lost its node after ana had moved to it; core/0 keeps its old copy, which will not be deleted"
             ),
             (world.Job.State, world.Job.Message)
         );

@@ -56,7 +56,7 @@ public sealed class ComposeFileTests
                 timeout: 30s
                 failures: 5
             restart:
-              unhealthy: false  # as in compose; remove this to restart an instance that fails its checks
+              unhealthy: false  # as in compose; remove this line to restart an instance that fails its checks
             data: [/var/lib/postgresql/data]
             container:
               cap_add: [SYS_NICE]
@@ -214,7 +214,7 @@ public sealed class ComposeFileTests
     )]
     [InlineData(
         "healthcheck: { test: curl http://WEB/ }",
-        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this to restart an instance that fails its checks\n"
+        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this line to restart an instance that fails its checks\n"
     )]
     [InlineData(
         "labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']",

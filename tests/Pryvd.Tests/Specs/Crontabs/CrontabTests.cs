@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Specs.Crontabs;
 public sealed class CrontabTests
 {
     private const string NodeConstraint =
-        "constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too\n";
+        "constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes also have the service's programs and files\n";
 
     [Fact]
     public void A_system_crontab_names_the_users()
@@ -53,7 +53,7 @@ public sealed class CrontabTests
         Assert.Equal(
             [
                 "/etc/cron.d/app:6: MAILTO: output is not mailed to ana@example.com; 'pryvd logs' shows it, and 'pryvd status' lists failed runs (also line 7)",
-                "/etc/cron.d/app:6: line: delete it from the crontab when you apply the component, or it runs twice (also line 7)",
+                "/etc/cron.d/app:6: line: delete this line from the crontab when you apply the component, or the command runs twice (also line 7)",
             ],
             imported.Notes.Select(note => note.ToString())
         );
@@ -94,10 +94,10 @@ public sealed class CrontabTests
     }
 
     [Theory]
-    [InlineData("@reboot a", 1, "when it is applied")]
+    [InlineData("@reboot a", 1, "when the component is applied")]
     [InlineData("# x\n0~30 3 * * * a", 2, "is not a valid schedule")]
     [InlineData("0 3 * * * a\nwhatever", 2, "was skipped")]
-    [InlineData("0 3 * * * backup a", 1, "if it is a user")]
+    [InlineData("0 3 * * * backup a", 1, "if this word is a user")]
     public void A_line_that_needs_a_decision_gets_a_note(string text, int line, string expected) =>
         Assert.Contains(Import("standard input", text).Notes, note =>
             note.Line == line && note.Advice.Contains(expected, StringComparison.Ordinal)

@@ -68,7 +68,7 @@ public sealed class UnitFilesTests
               signal: SIGINT
               grace: 90s
             user: ana
-            constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too
+            constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes also have the service's programs and files
 
             """,
             Assert.Single(imported.Components).Yaml
@@ -86,7 +86,7 @@ public sealed class UnitFilesTests
         Assert.Contains(imported.Notes, note =>
             note.Key == "DB_PASSWORD"
             && note.Advice.EndsWith(
-                "'pryvd component import app.service --secrets | pryvd var import -' sets it for this component",
+                "'pryvd component import app.service --secrets | pryvd var import -' sets the variable for this component",
                 StringComparison.Ordinal
             )
         );
@@ -105,7 +105,7 @@ public sealed class UnitFilesTests
     [InlineData("ExecStart=:/bin/app $$a ${B}", "command: [/bin/app, \"$$a\", \"$${B}\"]\n")]
     [InlineData(
         "ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"",
-        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # its value is also written out in 'command'\n"
+        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # the variable's value is also written out in 'command'\n"
     )]
     [InlineData(
         "ExecStart=/bin/app\nLimitNOFILE=65536\nUMask=0027",
@@ -185,7 +185,7 @@ public sealed class UnitFilesTests
     [InlineData("Execstart=/bin/app", "Execstart", "check the spelling")]
     [InlineData("TimeoutStopSec=0", "TimeoutStopSec", "kills it after 1h")]
     [InlineData("Environment='A=b", "Environment", "unclosed quote")]
-    [InlineData("LimitNOFILE=2000000", "LimitNOFILE", "lowers it to 1048576")]
+    [InlineData("LimitNOFILE=2000000", "LimitNOFILE", "lowers the limit to 1048576")]
     [InlineData("StandardOutput=append:/var/log/app.log", "StandardOutput", "'pryvd logs' does not show it")]
     public void A_setting_that_needs_a_decision_gets_a_note(string settings, string key, string expected) =>
         Assert.Contains(Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Notes, note =>
@@ -238,9 +238,9 @@ public sealed class UnitFilesTests
     [InlineData("OnCalendar=*-*-01,15 04:05", "schedule: { at: \"5 4 1,15 * *\", zone: Europe/Paris }")]
     [InlineData("OnCalendar=03:00\nOnCalendar=15:00", "schedule: { at: \"0 3,15 * * *\", zone: Europe/Paris }")]
     [InlineData("OnBootSec=5min\nOnUnitActiveSec=2h", "schedule: { at: \"0 */2 * * *\", zone: Europe/Paris }")]
-    [InlineData("OnCalendar=Sat *-*-1..7 18:00", "count: 0  # it has no 'schedule' yet")]
-    [InlineData("OnCalendar=2030-01-01 00:00", "count: 0  # it has no 'schedule' yet")]
-    [InlineData("OnUnitActiveSec=7min", "count: 0  # it has no 'schedule' yet")]
+    [InlineData("OnCalendar=Sat *-*-1..7 18:00", "count: 0  # the component has no 'schedule' yet")]
+    [InlineData("OnCalendar=2030-01-01 00:00", "count: 0  # the component has no 'schedule' yet")]
+    [InlineData("OnUnitActiveSec=7min", "count: 0  # the component has no 'schedule' yet")]
     public void A_timer_is_a_schedule(string times, string written)
     {
         var fromService = Import("/etc/systemd/system/save.service", "[Service]\nExecStart=/bin/save", $"[Timer]\n{times}\n");

@@ -180,7 +180,9 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         if (needed > free)
         {
             throw new WorkException(
-                $"not enough free space for a copy of the state on {context.Self.Name}: it needs {Quantities.FormatApproximateSize(needed)}, and only {Quantities.FormatApproximateSize(Math.Max(0, free))} is usable; free some space there"
+                $"not enough free space for a copy of the state on {context.Self.Name}: it needs "
+                    + $"{Quantities.FormatApproximateSize(needed)}, and only "
+                    + $"{Quantities.FormatApproximateSize(Math.Max(0, free))} is usable; free space on that node"
             );
         }
     }

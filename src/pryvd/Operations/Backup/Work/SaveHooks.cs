@@ -79,7 +79,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw new ResticException(
-                $"the backup of {Instance} was stopped because its writes were frozen for the maximum of {JobMessages.Time(Longest!.Value)}; the next backup reuses the data that is already saved"
+                $"the backup of {Instance} was stopped because its writes were frozen for the maximum of "
+                    + $"{JobMessages.Time(Longest!.Value)}. The next backup reuses the data that is already saved"
             );
         }
         finally

@@ -92,7 +92,7 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     {
         if (end.Cause == RunEndCause.Lost)
         {
-            throw new WorkException("the command was lost together with the process that supervised it, so its result is unknown")
+            throw new WorkException("the command was lost when the process that supervised it exited, so its result is unknown")
             {
                 IsLost = true,
             };

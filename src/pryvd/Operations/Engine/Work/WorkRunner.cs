@@ -86,7 +86,7 @@ internal sealed class WorkRunner(
         }
         catch (Exception failure)
         {
-            log.LogError(failure, "Work {Work} of job {Job} hit an error and will be retried", work.Id, job);
+            log.LogError(failure, "Task {Work} of job {Job} had an error and will be retried", work.Id, job);
         }
         finally
         {
@@ -149,7 +149,7 @@ internal sealed class WorkRunner(
             }
             catch (Exception failure)
             {
-                log.LogWarning("Could not record the result of a job's work in local.db; retrying: {Reason}", failure.Message);
+                log.LogWarning("Could not record the result of a job step in local.db; retrying: {Reason}", failure.Message);
                 await Task.Delay(RetryDelay, shutdown);
             }
         }

@@ -22,6 +22,7 @@ internal static class MountedHome
         FileStat.FromPath(home) is { IsMountPoint: true } ? Message(home, home) : null;
 
     private static string Message(string home, string point) =>
-        $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the component, unmount the disk, copy its "
-        + $"content into {point} if the instance needs it, and try again. Mounting a disk at the top-level homes folder is supported";
+        $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the component, unmount the disk, copy "
+            + $"its content into {point} if the instance needs it, and try again. A disk can be mounted at the top-level "
+            + "homes folder instead";
 }

@@ -21,7 +21,7 @@ internal static partial class Rsync
     public static string Find(string node) =>
         SearchPath.Split(':').Select(folder => $"{folder}/rsync").FirstOrDefault(File.Exists)
         ?? throw new IOException(
-            $"rsync, which copies the data, is missing on node {node}; install its package there (apt install rsync)"
+            $"rsync, which copies the data, is missing on node {node}; install it on that node (apt install rsync)"
         );
 
     /// <summary>

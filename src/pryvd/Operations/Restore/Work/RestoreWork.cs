@@ -74,7 +74,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             || owner.First != origin.First
         )
         {
-            return $"it is not the data of {origin.First}";
+            return $"the backup is not the data of {origin.First}";
         }
 
         // Fix the file owners, because the backup may come from another node with different user and group ids.

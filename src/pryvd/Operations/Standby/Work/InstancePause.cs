@@ -62,9 +62,10 @@ internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpa
     {
         var advice =
             FileSystem.KindOf(home) == FileSystemKind.Btrfs
-                ? "Raise the limit, or move the instance: a moved home without mounts in it is snapshotted at once on Btrfs"
-                : "Raise the limit, or run 'pryvd node use-btrfs' on the instance's node: "
-                    + "Btrfs snapshots any size at once, but can halve a busy database's throughput";
+                ? "Raise the limit, or move the instance. After a move, Btrfs takes an instant snapshot of the home, "
+                    + "unless it contains mounts"
+                : "Raise the limit, or run 'pryvd node use-btrfs' on the instance's node. Btrfs takes instant snapshots "
+                    + "of any size, but can halve a busy database's throughput";
         return new SnapshotException(
             $"the last changes could not be copied within the pause limit of {JobMessages.Time(limit)} "
                 + $"({SettingRule.PauseLimitMs.Key}). {advice}"

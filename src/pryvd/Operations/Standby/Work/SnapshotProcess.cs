@@ -105,7 +105,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         catch (OutOfMemoryException)
         {
             await Console.Error.WriteLineAsync(
-                "the list of the home's files and blocks does not fit into half of a node's memory"
+                "the instance has too many files and blocks: their list needs more than half of the node's memory"
             );
             return 1;
         }

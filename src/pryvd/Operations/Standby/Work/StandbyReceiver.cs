@@ -45,7 +45,7 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     public ReceivedSnapshot Run(Stream input, Stream output)
     {
         using var standbyLock = LockFile.TryAcquire($"{folder.Work}/lock", out _)
-            ?? throw new SnapshotException("the previous round is still running");
+            ?? throw new SnapshotException("the previous standby sync is still running");
         try
         {
             var complete = folder.Complete;
@@ -79,7 +79,7 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
         {
             copy.Distrust();
             original.Distrust();
-            throw new SnapshotException("a local copy of the standby differs from the standby. Check the disk of its node");
+            throw new SnapshotException("a local copy of the standby differs from the standby. Check the disk of the standby's node");
         }
     }
 

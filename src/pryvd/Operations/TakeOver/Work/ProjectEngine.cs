@@ -95,7 +95,8 @@ internal sealed class ProjectEngine(Engine engine)
             )
             {
                 throw new WorkException(
-                    $"{other.GetProperty("Name").GetString()!.TrimStart('/')}, which is not part of the project, writes to {shared.Name} as well. Stop it first."
+                    $"{other.GetProperty("Name").GetString()!.TrimStart('/')}, which is not part of the project, writes "
+                        + $"to {shared.Name} as well. Stop that container first."
                 );
             }
         }
@@ -249,7 +250,8 @@ internal sealed class ProjectEngine(Engine engine)
         return mount with
         {
             Error =
-                $"The engine mounts the volume {mount.Volume} only while a container uses it, so it cannot be copied after the stop. Copy it into a plain volume first.",
+                $"The engine mounts the volume {mount.Volume} only while a container uses it, so the volume cannot be "
+                    + "copied after the project stops. Copy its data into a plain volume first.",
         };
     }
 

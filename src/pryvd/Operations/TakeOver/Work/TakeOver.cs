@@ -118,7 +118,7 @@ internal sealed class TakeOver(
 
         foreach (var line in Starters.Lines(journal.Project, journal.Folder))
         {
-            progress($"{line} would start {journal.Project} again, with old data. Remove it");
+            progress($"{line} would start {journal.Project} again, with old data. Remove that line");
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed class TakeOver(
     {
         if (journal.Stage == TakeOverStage.Leaving && home.SetAside() is { } aside)
         {
-            progress($"the instance's data is in {aside}; delete it when you no longer need it");
+            progress($"the instance's data is in {aside}; delete that folder when you no longer need it");
         }
 
         home.Delete();

@@ -34,7 +34,8 @@ internal sealed partial record TakeOverJournal(
         catch (JsonException failure)
         {
             throw new IOException(
-                $"{path} cannot be read: {failure.Message} Check with 'docker ps -a' whether the project named in it is running, start it if not, and delete the file."
+                $"{path} cannot be read: {failure.Message} Check with 'docker ps -a' whether the project named in the "
+                    + "file is running. If it is not, start it. Then delete the file."
             );
         }
     }

@@ -71,7 +71,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
             );
             if (!File.Exists(FetchedFile(job, move)))
             {
-                throw new WorkException($"it is not the data of {move.User}");
+                throw new WorkException($"the backup is not the data of {move.User}");
             }
 
             if (job.Kind != UserRestoreJob.Verification.Name && BelongsToEarlierUser(job, move))

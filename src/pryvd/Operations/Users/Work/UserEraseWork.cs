@@ -126,7 +126,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         var withLogs = instances.Where(name => Directory.Exists($"{context.Self.Paths.Logs}/{name}")).ToList();
         if (withLogs.Count > 0)
         {
-            yield return $"0 the output of {string.Join(", ", withLogs)} on {context.Self.Name}, if it names the user, until newer lines replace it";
+            yield return $"0 the output of {string.Join(", ", withLogs)} on {context.Self.Name}, if it mentions the user, until "
+                + "newer lines replace it";
         }
 
         if (Directory.Exists($"{context.Self.Paths.Data}/collected"))
@@ -139,7 +140,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
                         .TotalMilliseconds;
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{endMs} the output of instances that {context.Self.Name} has collected, if it names the user"
+                $"{endMs} the output of instances that {context.Self.Name} has collected, if it mentions the user"
             );
         }
     }
