@@ -146,6 +146,7 @@ internal static class StatusCommands
         {
             ReportedNote = ComponentEnumNames.TryParse<StatusReason>(record.Note, out var reason) ? reason : StatusReason.None,
             Served = ServedPorts.Parse(record.Served),
+            FailedParts = record.FailedParts,
         };
         if (old is not null && status with { Changed = old.Changed } == old)
         {

@@ -315,6 +315,9 @@ public sealed record LocalStatus(
     /// </summary>
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
+    /// <summary>The names of the parts that have failed and are not retried, separated by spaces.</summary>
+    public string FailedParts { get; init; } = "";
+
     /// <summary>
     /// Whether the status change must be reported immediately. A change that affects only the description text can wait.
     /// </summary>

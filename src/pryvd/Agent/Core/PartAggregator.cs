@@ -8,9 +8,6 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 internal static class PartAggregator
 {
-    /// <summary>Prefix of the status text of a part that is waiting to start.</summary>
-    private const string WaitingPrefix = "waits ";
-
     /// <summary>Separates the status texts of two parts. The separator may also occur inside a status text.</summary>
     private const string Separator = "; ";
 
@@ -80,8 +77,7 @@ internal static class PartAggregator
         return status with
         {
             State =
-                status.State == InstanceState.GaveUp
-                && (detail.Length == 0 || detail.StartsWith(WaitingPrefix, StringComparison.Ordinal))
+                status.State == InstanceState.GaveUp && !HasFailed(assignment, status, detail)
                     ? InstanceState.Starting
                     : status.State,
             Detail = detail,
@@ -90,6 +86,12 @@ internal static class PartAggregator
             Parent = status,
         };
     }
+
+    /// <summary>Whether a part is one of those for which the instance has given up.</summary>
+    private static bool HasFailed(Assignment part, InstanceStatus status, string detail) =>
+        status.FailedParts.Length > 0
+            ? status.FailedParts.Split(' ').Contains(part.Instance.Part)
+            : !Model.LegacyPhrases.IsWaitingPart(detail);
 
     /// <summary>
     /// Extracts one part's status text from the combined text that <see cref="DescribePart"/> produced. Empty if the part is not
@@ -235,6 +237,10 @@ internal static class PartAggregator
                 .Min(),
             Restart = parts.Min(part => part.Status!.Restart),
             HomeMade = parts.Exists(part => part.Status!.HomeMade),
+            FailedParts = string.Join(
+                ' ',
+                running.Where(part => part.Status!.State == InstanceState.GaveUp).Select(part => part.Instance.Part)
+            ),
             ReasonCode = isDone ? StatusReason.Done : ReasonOf([.. running.Select(part => part.Status!)]),
             Detail = isDone ? StatusReason.Done.Sentence() : CombineDetails(worst.State, running),
         };

@@ -185,6 +185,7 @@ public sealed record ReportSchedule(
             Note = runtime.Status.ReasonCode.WordOrEmpty(),
             HomeMade = runtime.Status.HomeMade,
             Served = runtime.Status.Served.Text,
+            FailedParts = runtime.Status.FailedParts,
         };
 
     /// <summary>
@@ -193,7 +194,7 @@ public sealed record ReportSchedule(
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {
-        runtime = runtime with { Status = runtime.Status is { } own ? own with { Served = ServedPorts.None } : null };
+        runtime = runtime with { Status = runtime.Status is { } own ? own with { Served = ServedPorts.None, FailedParts = "" } : null };
         if (runtime.Status is not { ReasonCode: not StatusReason.None } status)
         {
             return runtime;

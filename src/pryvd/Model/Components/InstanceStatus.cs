@@ -61,6 +61,11 @@ public sealed record InstanceStatus(
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
     /// <summary>
+    /// The names of the parts that have failed and are not retried, separated by spaces. Empty before command set version 5.
+    /// </summary>
+    public string FailedParts { get; init; } = "";
+
+    /// <summary>
     /// Returns the port number on which the named port currently serves requests, or null if it is not serving.
     /// </summary>
     /// <param name="assignment">The assignment of the whole instance.</param>

@@ -26,6 +26,7 @@ public static class InstanceStatusRow
         {
             ReportedNote = row.Has("note") ? row.Choice<StatusReason>("note") : StatusReason.None,
             Served = ServedPorts.Parse(row.OptionalText("served")),
+            FailedParts = row.OptionalText("failed_parts"),
         });
 
     private static CanonicalJson Fields(InstanceStatus item) =>
@@ -38,5 +39,6 @@ public static class InstanceStatusRow
             .Text("state", item.State.Word())
             .Text("detail", item.Detail)
             .OptionalText("note", item.ReportedNote.WordOrEmpty())
-            .OptionalText("served", item.Served.Text);
+            .OptionalText("served", item.Served.Text)
+            .OptionalText("failed_parts", item.FailedParts);
 }

@@ -185,6 +185,27 @@ public sealed class PartsTests
         Assert.Single(world.Starts, start => start.Instance.Part != "db");
     }
 
+    [Theory]
+    [InlineData("db", "db: waits forever; web: not started", InstanceState.GaveUp)]
+    [InlineData("web", "db: not started; web: waits forever", InstanceState.Starting)]
+    [InlineData("", "db: waits until web is healthy; web: exited", InstanceState.Starting)]
+    [InlineData("", "db: exited; web: waits until db is healthy", InstanceState.GaveUp)]
+    public void The_text_decides_whether_a_part_has_failed_only_if_no_failed_parts_are_recorded(
+        string failedParts,
+        string detail,
+        InstanceState expected
+    )
+    {
+        var instance = Make.Assignment(Core0, 1, App());
+        var db = PartAssignments.For(instance).Single(part => part.Instance.Part == "db");
+        var status = new InstanceStatus(Core0, instance.Node, 1, 1, 0, InstanceState.GaveUp, detail, 0, instance.Changed)
+        {
+            FailedParts = failedParts,
+        };
+
+        Assert.Equal(expected, PartAggregator.StatusOfPart(status, db).State);
+    }
+
     [Fact]
     public void A_requested_restart_of_a_part_restarts_only_that_part_once()
     {

@@ -205,6 +205,7 @@ internal sealed partial class World
             {
                 ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.ReasonOf(status) : StatusReason.None,
                 Served = ServedPorts.Parse(status.Served),
+                FailedParts = status.FailedParts,
             };
 
             // Whatever the agent reports, a node of 0.4 must read the same note from the legacy wording.
