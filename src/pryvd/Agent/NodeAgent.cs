@@ -282,7 +282,11 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         }
         catch (DriverException failure)
         {
-            host.Logger.LogWarning("{Instance} could not be stopped: {Reason}. Stop the instance manually", run.Instance, failure.Message);
+            host.Logger.LogWarning(
+                "{Instance} could not be stopped: {Reason}. Stop the instance manually",
+                run.Instance,
+                failure.Message
+            );
         }
     }
 

@@ -135,7 +135,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
                 .Where(spec => NeedsNoLease(input.Running, spec))
                 .Select(spec =>
                     $"{spec.Name} stops while the cluster has no quorum, so that no instance ever runs twice. If the "
-                        + "component is stateless and a duplicate instance is harmless, set 'exclusive: false'."
+                    + "component is stateless and a duplicate instance is harmless, set 'exclusive: false'."
                 )
         );
         reply.Versions.AddRange(specs.Select(spec => input.Running.Components.GetValueOrDefault(spec.Name)?.Version ?? 0));
@@ -174,7 +174,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         var failed = running
             .Versions.ForComponent(spec.Name)
             .LastOrDefault(item =>
-                item.Fate == Model.Components.VersionOutcome.Failed
+                item.Outcome == Model.Components.VersionOutcome.Failed
                 && Model.Components.RuntimeSpec.Fingerprint(item.Spec, withFiles: true)
                     == Model.Components.RuntimeSpec.Fingerprint(spec, withFiles: true)
             );

@@ -63,7 +63,9 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
                 ),
             DecideDataRequest.DecisionOneofCase.Adopt => RequestParser.ParseInstance(request.Instance),
             DecideDataRequest.DecisionOneofCase.Forget when request.Forget => RequestParser.ParseInstance(request.Instance),
-            _ => throw Errors.Invalid("Specify the data that the instance should use: either a folder to adopt, or an empty folder."),
+            _ => throw Errors.Invalid(
+                "Specify the data that the instance should use: either a folder to adopt, or an empty folder."
+            ),
         };
 
     private void RequireFolderOfNode(InstanceId instance, DecideDataRequest request)

@@ -185,7 +185,7 @@ internal sealed class LogRelay(
             : assignment.Node.Value;
         var reason =
             $"Node {name}, which hosts {assignment.Instance}, cannot be reached: "
-                + $"{failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
+            + $"{failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
         if (!request.Follow || !_hasWritten)
         {
             throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure)

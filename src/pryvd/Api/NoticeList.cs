@@ -45,7 +45,7 @@ internal static class NoticeList
     /// <summary>
     /// Selects notices round-robin across components, so that a component with many instances does not hide other components.
     /// </summary>
-    private static (List<Notice> Chosen, int Left) Choose(List<Notice> same)
+    private static (List<Notice> Chosen, int Omitted) Choose(List<Notice> same)
     {
         var first = same.GroupBy(notice => notice.Topic)
             .SelectMany(topic => topic.Index())

@@ -75,7 +75,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
                 await RecoverFlow.RunAsync(host, session);
                 plan.Message =
                     $"Epoch {plan.Epoch} has started with only this node. To rejoin each other node: stop pryvd, move "
-                        + "its log and state to another folder, leave its identity files in place, and start pryvd.";
+                    + "its log and state to another folder, leave its identity files in place, and start pryvd.";
             }
 
             return plan;

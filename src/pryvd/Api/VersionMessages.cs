@@ -122,7 +122,7 @@ internal static class VersionMessages
             Fields = { diff?.Fields ?? [] },
             Words = { diff?.Words ?? [] },
             SpecJson = item.SpecJson,
-            Fate = item.Fate.Word(),
+            Fate = item.Outcome.Word(),
             Reason = item.Reason,
         };
     }

@@ -41,7 +41,7 @@ internal static partial class ResticOutput
     /// <summary>The character that stands in for any bytes of a file name that are not valid UTF-8.</summary>
     private const char ReplacementCharacter = '\uFFFD';
 
-    private static readonly (string Said, Func<string, string> Meaning)[] KnownErrors =
+    private static readonly (string Fragment, Func<string, string> Meaning)[] KnownErrors =
     [
         ("wrong password", location =>
             $"The key does not match the backups at {location}. Use the key that 'pryvd backup setup' printed."
@@ -79,7 +79,9 @@ internal static partial class ResticOutput
     }
 
     private static string? Explained(string errors, string location) =>
-        Array.Find(KnownErrors, item => errors.Contains(item.Said, StringComparison.OrdinalIgnoreCase)).Meaning?.Invoke(location);
+        Array
+            .Find(KnownErrors, item => errors.Contains(item.Fragment, StringComparison.OrdinalIgnoreCase))
+            .Meaning?.Invoke(location);
 
     /// <summary>
     /// Returns whether an error line shows that restic could not write its lock file, which means that the repository is

@@ -375,7 +375,10 @@ internal static partial class DecideCommand
 
     private static string? Start(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
-        if ((CheckShouldRun(component, old.Instance) ?? (old.Wanted ? $"{old.Instance} is already set to run" : null)) is { } error)
+        if (
+            (CheckShouldRun(component, old.Instance) ?? (old.Wanted ? $"{old.Instance} is already set to run" : null)) is
+            { } error
+        )
         {
             return error;
         }

@@ -49,7 +49,7 @@ internal static class DerivedComponents
 
     public static string BelongsToOwner(ComponentSpec derived) =>
         $"{derived.Name} runs copies of a part of {derived.Owner} and is managed through that component; run the "
-            + $"command for {derived.Owner}, or change 'nodes' in its file";
+        + $"command for {derived.Owner}, or change 'nodes' in its file";
 
     /// <summary>
     /// Creates, updates and deletes the derived components, which run the owner component's parts on other nodes. Nothing changes
@@ -130,8 +130,8 @@ internal static class DerivedComponents
 
         var previous = running
             .Versions.ForComponent(owner.Name)
-            .Where(version => version.Fate != VersionOutcome.Failed && HasWorkingCopies(version.Spec))
-            .OrderBy(version => version.Fate == VersionOutcome.Ran)
+            .Where(version => version.Outcome != VersionOutcome.Failed && HasWorkingCopies(version.Spec))
+            .OrderBy(version => version.Outcome == VersionOutcome.Ran)
             .LastOrDefault();
         return previous is null ? null : (owner, previous);
 

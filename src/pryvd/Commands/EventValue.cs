@@ -24,9 +24,12 @@ internal static class EventValue
     public static (Utf8Text Old, Utf8Text New) OfVersion(string key, LogIndex at, Func<string, ExtraVar?> find)
     {
         var colon = key.IndexOf(':');
-        return colon > 0 && long.TryParse(key.AsSpan(0, colon), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
-            ? (version == 1 ? default : Shown(version - 1), Shown(version))
-            : throw new FormatException($"'{key}' is not a valid history key");
+        if (colon <= 0 || !long.TryParse(key.AsSpan(0, colon), NumberStyles.None, CultureInfo.InvariantCulture, out var version))
+        {
+            throw new FormatException($"'{key}' is not a valid history key");
+        }
+
+        return (version == 1 ? default : Shown(version - 1), Shown(version));
 
         // A variable that was pruned and created again restarts at version 1, so ignore versions written after the event.
         Utf8Text Shown(long number) =>

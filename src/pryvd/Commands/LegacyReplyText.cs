@@ -156,18 +156,33 @@ public static class LegacyReplyText
         (", which is not one of ", ", which is none of "),
         ("; issue a certificate for the known id and try again", "; sign one for the known id and propose again"),
         ("; the time can only be set back, and only from version", "; it is set back to an earlier time only, from version"),
-        ("the CA certificate, the encrypted keys and the recovery key may have at most", "the authority's certificate, the wrapped keys and the recovery key have at most"),
-        (". Apply it under another name, stop both components, and copy the data into the new component's folders;", ". Apply it under another name, stop both, and copy the data to where the new one has it;"),
+        (
+            "the CA certificate, the encrypted keys and the recovery key may have at most",
+            "the authority's certificate, the wrapped keys and the recovery key have at most"
+        ),
+        (
+            ". Apply it under another name, stop both components, and copy the data into the new component's folders;",
+            ". Apply it under another name, stop both, and copy the data to where the new one has it;"
+        ),
         ("' belongs to component '", "' is that of '"),
-        ("cannot be verified: it has no verify check, runs another version, or is already being verified", "has nothing to verify, another version, or is being verified already"),
+        (
+            "cannot be verified: it has no verify check, runs another version, or is already being verified",
+            "has nothing to verify, another version, or is being verified already"
+        ),
         ("is already set to run", "is wanted already"),
         (", another replica of the same instance, is on that node", ", another copy of it, is on that node"),
         (", or assigns the same port twice", ", or one number twice"),
         ("was not assigned its configured number", "was not given its number"),
         ("a discovery source must have a name, an error text of at most", "a source has a name, a problem of at most"),
         ("a receiver must have a name, an error text of at most", "a receiver has a name, a problem of at most"),
-        ("the reason for removing a node must be decommissioned, left or expired, not", "a node is dismissed as decommissioned, left or expired, not as"),
-        ("both must be valid states, and only removing a node makes it decommissioned", "both must be states, and decommissioned is reached by dismissing the node"),
+        (
+            "the reason for removing a node must be decommissioned, left or expired, not",
+            "a node is dismissed as decommissioned, left or expired, not as"
+        ),
+        (
+            "both must be valid states, and only removing a node makes it decommissioned",
+            "both must be states, and decommissioned is reached by dismissing the node"
+        ),
         ("; from its current state it can become", "; from there it can become"),
         ("bytes of DER and an expiry time are needed", "bytes of DER and an end of validity are needed"),
         ("a command must record from 1 to", "a command records from 1 to"),
@@ -184,7 +199,10 @@ public static class LegacyReplyText
         ("needs a string as", "needs a text as"),
         ("needs strings as 'tags'", "needs texts as 'tags'"),
         ("needs strings as 'headers'", "needs texts as 'headers'"),
-        ("for 'alive', which only sends heartbeats and cannot be filtered", "for 'alive', which tells nothing but that all is well"),
+        (
+            "for 'alive', which only sends heartbeats and cannot be filtered",
+            "for 'alive', which tells nothing but that all is well"
+        ),
         ("', or is not in canonical form", "', or not in canonical form"),
     ];
 

@@ -66,8 +66,8 @@ internal sealed partial class StateTransaction
 
         foreach (
             var last in rows.Select(UserTombstoneRow.ParseKey)
-                .OfType<(InstanceId Instance, string Left)>()
-                .GroupBy(row => row.Instance, row => row.Left)
+                .OfType<(InstanceId Instance, string RemovedAt)>()
+                .GroupBy(row => row.Instance, row => row.RemovedAt)
                 .OrderBy(some => some.Key)
         )
         {

@@ -15,7 +15,9 @@ internal static class VarCommands
     {
         if (command.Deletes.Count is 0 or > Limits.WritesInCommand)
         {
-            return Reply.Invalid($"a command must delete from 1 to {Limits.WritesInCommand} variables, not {command.Deletes.Count}");
+            return Reply.Invalid(
+                $"a command must delete from 1 to {Limits.WritesInCommand} variables, not {command.Deletes.Count}"
+            );
         }
 
         var versions = new List<long>(command.Deletes.Count);

@@ -44,7 +44,7 @@ internal static class VersionTransactionExtensions
     {
         if (
             transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
-            && transaction.State.Running.Versions.Find(item.Name, item.Version) is { Fate: VersionOutcome.Open }
+            && transaction.State.Running.Versions.Find(item.Name, item.Version) is { Outcome: VersionOutcome.Open }
             && HasRun(transaction, item)
             && IsSettled(transaction.State.Running, item)
         )
@@ -54,11 +54,11 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>Records the outcome of the current version.</summary>
-    public static void SetOutcome(this StateTransaction transaction, Component item, VersionOutcome fate, string reason)
+    public static void SetOutcome(this StateTransaction transaction, Component item, VersionOutcome outcome, string reason)
     {
         if (transaction.State.Running.Versions.Find(item.Name, item.Version) is { } stored)
         {
-            transaction.Put(Tables.ComponentVersions, stored with { Fate = fate, Reason = reason });
+            transaction.Put(Tables.ComponentVersions, stored with { Outcome = outcome, Reason = reason });
         }
     }
 
@@ -80,7 +80,7 @@ internal static class VersionTransactionExtensions
             };
         transaction.Put(
             Tables.ComponentVersions,
-            stored.Fate == VersionOutcome.Open
+            stored.Outcome == VersionOutcome.Open
             && HasRun(transaction, previous)
             && (
                 IsSettled(transaction.State.Running, previous)
@@ -88,7 +88,7 @@ internal static class VersionTransactionExtensions
             )
                 ? stored with
                 {
-                    Fate = VersionOutcome.Ran,
+                    Outcome = VersionOutcome.Ran,
                 }
                 : stored
         );

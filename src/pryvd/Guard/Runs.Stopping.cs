@@ -121,10 +121,10 @@ internal sealed partial class Runs
             .All()
             .Select(process =>
                 (
-                    Run: sessions.GetValueOrDefault(process.Facts.Session)
+                    Run: sessions.GetValueOrDefault(process.Stat.Session)
                         ?? markers.GetValueOrDefault(ProcessTable.VariableOf(process.Pid, MarkerVariable) ?? ""),
                     process.Pid,
-                    process.Facts.Group
+                    process.Stat.Group
                 )
             )
             .Where(process => process.Run is { } run && wanted.Contains(run))

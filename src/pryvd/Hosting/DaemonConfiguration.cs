@@ -65,7 +65,9 @@ public static class DaemonConfiguration
                 [
                     new ConfigError(
                         path,
-                        Directory.Exists(path) ? "the path is a directory; specify a file" : $"the file cannot be read: {e.Message}"
+                        Directory.Exists(path)
+                            ? "the path is a directory; specify a file"
+                            : $"the file cannot be read: {e.Message}"
                     ),
                 ]
             );

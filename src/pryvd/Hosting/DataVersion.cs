@@ -54,7 +54,10 @@ internal static class DataVersion
         try
         {
             var json = JsonNode.Parse(File.ReadAllBytes(path));
-            return ((int)json!["format"]!, (string?)json["program"] ?? throw new FormatException("the file does not name a pryvd version."));
+            return (
+                (int)json!["format"]!,
+                (string?)json["program"] ?? throw new FormatException("the file does not name a pryvd version.")
+            );
         }
         catch (Exception damage)
             when (damage is JsonException or NullReferenceException or InvalidOperationException or FormatException)

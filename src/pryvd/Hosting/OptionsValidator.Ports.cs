@@ -26,8 +26,11 @@ internal sealed partial class OptionsValidator
 
         if (!isSecured && (One("http_certificate") ?? One("http_token_file")) is { } half)
         {
-            Report(half, "'http_certificate' and 'http_token_file' must be set together: without TLS the token would be sent "
-                + "unencrypted.");
+            Report(
+                half,
+                "'http_certificate' and 'http_token_file' must be set together: without TLS the token would be sent "
+                    + "unencrypted."
+            );
         }
 
         return endPoint;

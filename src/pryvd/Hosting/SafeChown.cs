@@ -24,7 +24,7 @@ internal sealed class SafeChown
     public SafeChown(string folder, params IEnumerable<string> copies)
     {
         _folder = folder;
-        var names = new Dictionary<ulong, (uint Seen, uint All)>();
+        var names = new Dictionary<ulong, (uint Found, uint All)>();
 
         // Count each file's hard links, and scan the target folder last. The other folders that hold links to its files may be
         // deleted during the scan.
@@ -37,10 +37,10 @@ internal sealed class SafeChown
             var (inode, all) = line.Split(' ') is [var number, var count]
                 ? (ulong.Parse(number, CultureInfo.InvariantCulture), uint.Parse(count, CultureInfo.InvariantCulture))
                 : default;
-            names[inode] = (names.GetValueOrDefault(inode).Seen + 1, all);
+            names[inode] = (names.GetValueOrDefault(inode).Found + 1, all);
         }
 
-        _inside.UnionWith(names.Where(item => item.Value.Seen >= item.Value.All).Select(item => item.Key));
+        _inside.UnionWith(names.Where(item => item.Value.Found >= item.Value.All).Select(item => item.Key));
         HasOutsideLinks = names.Count > _inside.Count;
     }
 

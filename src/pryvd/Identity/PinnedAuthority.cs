@@ -44,8 +44,8 @@ public static class PinnedAuthority
                 Verdict = PeerVerdict.Expired,
                 Reason =
                     $"The peer's certificate {check.Serial} expired at {certificate.NotAfter.ToUniversalTime():u} and "
-                        + $"this node's time is {now:u}. Set the clocks of both nodes, or join through a node that is still "
-                        + "in the cluster.",
+                    + $"this node's time is {now:u}. Set the clocks of both nodes, or join through a node that is still "
+                    + "in the cluster.",
             }
             : check;
 

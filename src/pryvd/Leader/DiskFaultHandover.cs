@@ -30,11 +30,7 @@ internal sealed class DiskFaultHandover(NodeHost host, MemberSession session)
         }
 
         _triedAt = Stopwatch.GetTimestamp();
-        host.Logger.LogWarning(
-            "This node asked {Heir} to take over leadership: {Trouble}",
-            successor.Name,
-            condition.Text
-        );
+        host.Logger.LogWarning("This node asked {Heir} to take over leadership: {Trouble}", successor.Name, condition.Text);
         await session.Runner.TransferAsync(successor.Member);
     }
 

@@ -39,7 +39,11 @@ internal sealed class UserTombstonePruner(MemberSession session)
             return;
         }
 
-        var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), "no backup is old enough to contain these users");
+        var envelope = RequestIds.Envelope(
+            "",
+            new Actor(session.NodeName, -1, 0),
+            "no backup is old enough to contain these users"
+        );
         envelope.RemoveUsers = new RemoveUsers { Former = { old }, FormerBeforeMs = before };
         await LeaderCalls.ProposeAsync(session, envelope);
     }

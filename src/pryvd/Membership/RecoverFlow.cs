@@ -151,10 +151,10 @@ internal static class RecoverFlow
             CommitIndex = status.Commit.Value,
             Message =
                 $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index "
-                    + $"{status.Last.Index}. The last known commit index is {status.Commit}, so "
-                    + $"{status.Last.Index - status.Commit} later entries would become committed. Entries stored only on "
-                    + "other members would be lost. Recover only if a majority of the voters is permanently lost. Use the "
-                    + "surviving node whose last entry has the highest term, and among those the highest index.",
+                + $"{status.Last.Index}. The last known commit index is {status.Commit}, so "
+                + $"{status.Last.Index - status.Commit} later entries would become committed. Entries stored only on "
+                + "other members would be lost. Recover only if a majority of the voters is permanently lost. Use the "
+                + "surviving node whose last entry has the highest term, and among those the highest index.",
         };
         reply.LostMembers.AddRange(lost.Select(m => session.NameOf(m.Id)));
         return reply;

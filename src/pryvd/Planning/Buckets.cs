@@ -358,9 +358,8 @@ internal static class Buckets
             ({ } standbyNode, HomePolicy.Standby) =>
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
                     + $"down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
-            ({ } standbyNode, _) =>
-                "the 'home' setting makes the instance wait until the node is back. "
-                    + $"'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
+            ({ } standbyNode, _) => "the 'home' setting makes the instance wait until the node is back. "
+                + $"'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
             _ => "the 'home' setting makes the instance wait until the node is back",
         };
 

@@ -58,9 +58,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
                 : new Placement(home, null);
         }
 
-        if (homes.Count == 0 && _unreportedNode is null && orphaned is not null && WithoutHome(orphaned, spec) is { } way)
+        if (homes.Count == 0 && _unreportedNode is null && orphaned is not null && WithoutHome(orphaned, spec) is { } fallback)
         {
-            return way;
+            return fallback;
         }
 
         if (homes.Count > 0)

@@ -71,7 +71,12 @@ internal static class InSyncPlanner
         var isAvailable = IsAvailable(input, copy);
         if (isAvailable && copy.InSync && input.PositionOf(copy)?.Value < input.OldPositionOf(primary))
         {
-            builder.Sync(follower, DecisionAction.OutOfSync, $"the replica is more than half a minute behind {primary.Instance}", primary);
+            builder.Sync(
+                follower,
+                DecisionAction.OutOfSync,
+                $"the replica is more than half a minute behind {primary.Instance}",
+                primary
+            );
             return;
         }
 

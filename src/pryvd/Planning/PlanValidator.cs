@@ -117,7 +117,8 @@ public static class PlanValidator
                     "it is wanted",
                 DecisionAction.Remove => ValidateReassignment(input, component, assignment),
                 DecisionAction.Stop => assignment.Wanted ? null : "the instance is already stopped",
-                DecisionAction.Start when assignment.Rollback.BlocksStart => "the instance's data must be snapshotted or rolled back first",
+                DecisionAction.Start when assignment.Rollback.BlocksStart =>
+                    "the instance's data must be snapshotted or rolled back first",
                 DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "the instance's data must be rolled back first",
                 DecisionAction.CopyKept => assignment.Wanted || assignment.Rollback.DataVersion == 0
                     ? "the instance is not waiting for a pre-update snapshot"
@@ -188,7 +189,9 @@ public static class PlanValidator
             return null;
         }
 
-        return assignment.Node == decision.Node ? "the standby is already on that node" : ValidateReassignment(input, component, assignment);
+        return assignment.Node == decision.Node
+            ? "the standby is already on that node"
+            : ValidateReassignment(input, component, assignment);
     }
 
     /// <summary>

@@ -17,7 +17,13 @@ internal static class ScheduledRuns
         if (assignment.Wanted && assignment.Spec.Schedule is not null)
         {
             return RunOnce.IsDone(assignment, status) || RunOnce.HasFailedPermanently(assignment, status)
-                ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Stop, "the instance's run has finished")
+                ? new ClassifiedInstance(
+                    assignment.Instance,
+                    component,
+                    assignment,
+                    Bucket.Stop,
+                    "the instance's run has finished"
+                )
                 : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
         }
 

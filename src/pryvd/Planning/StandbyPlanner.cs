@@ -116,7 +116,9 @@ internal static class StandbyPlanner
             return $"the instance gets a standby when node {behind.Name} has a newer version";
         }
 
-        return Best(builder, assignment, []) is null ? "no other node can store a standby of the instance" : "the instance will get a standby shortly";
+        return Best(builder, assignment, []) is null
+            ? "no other node can store a standby of the instance"
+            : "the instance will get a standby shortly";
     }
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)

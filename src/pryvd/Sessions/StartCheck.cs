@@ -234,13 +234,13 @@ internal static class StartCheck
         TimeSpan? timeout = null
     )
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(timeout ?? QueryTimeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        deadline.CancelAfter(timeout ?? QueryTimeout);
         try
         {
-            var link = await channels.LinkAsync(node, address, PeerProtocol.Messages, patience.Token);
+            var link = await channels.LinkAsync(node, address, PeerProtocol.Messages, deadline.Token);
             await using var stream = link.Stream;
-            return await LinkQuery.QueryAsync(stream, question, patience.Token);
+            return await LinkQuery.QueryAsync(stream, question, deadline.Token);
         }
         catch (Exception)
         {

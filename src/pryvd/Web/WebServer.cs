@@ -76,7 +76,9 @@ internal sealed class WebServer : IAsyncDisposable
             async connection =>
             {
                 using var slot = limiter.TryAcquire(() =>
-                    connection.Abort(new ConnectionAbortedException("This idle connection was closed to make room for a new connection."))
+                    connection.Abort(
+                        new ConnectionAbortedException("This idle connection was closed to make room for a new connection.")
+                    )
                 );
                 if (slot is not null)
                 {

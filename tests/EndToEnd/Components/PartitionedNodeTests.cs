@@ -59,7 +59,11 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
 
         Assert.Equal(waiter.Pid, On(victim, Waiter).Pid);
         Assert.Single(Beats.Lives(waiter.Instance));
-        Assert.Contains("setting makes the instance wait", await ExplainNextAsync(other, waiter.Instance), StringComparison.Ordinal);
+        Assert.Contains(
+            "setting makes the instance wait",
+            await ExplainNextAsync(other, waiter.Instance),
+            StringComparison.Ordinal
+        );
         Assert.Equal(loose.Pid, On(victim, Loose).Pid);
         Assert.DoesNotContain(victim.Name, await RoutesAsync(other, Waiter));
         Assert.DoesNotContain(victim.Name, await RoutesAsync(other, Loose));

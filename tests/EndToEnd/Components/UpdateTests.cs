@@ -34,7 +34,11 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         // Update again, this time with a version that starts but fails its verification.
         var wrong = await ApplyAsync(Good + "; true", "false");
         Assert.Equal(1, wrong.ExitCode);
-        Assert.Contains("the instance's version was not verified: the command exited with code 1", wrong.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "the instance's version was not verified: the command exited with code 1",
+            wrong.Error,
+            StringComparison.Ordinal
+        );
         await WaitForRollbackAsync();
         Assert.Equal(2, before.Count(item => Pids()[item.Key].SequenceEqual(item.Value)));
 

@@ -376,7 +376,11 @@ public sealed class ComponentVerbTests : IDisposable
             Component = HealthyWaitTests.WithUpdate("paused", "", HealthyWaitTests.Web()),
         });
         var run = await CliRun.RunAsync(daemon, "component", "promote", "web");
-        Assert.Contains("paused: the update continues after 'pryvd component resume web'", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "paused: the update continues after 'pryvd component resume web'",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Starts a fake daemon with one healthy instance and one in a crash loop.</summary>

@@ -64,9 +64,9 @@ public sealed class ComponentVersionTests
         Put(1);
         Run("healthy");
         Put(2);
-        Assert.Equal(VersionOutcome.Ran, Versions.Find("core", 1)!.Fate);
+        Assert.Equal(VersionOutcome.Ran, Versions.Find("core", 1)!.Outcome);
         Put(3);
-        Assert.Equal(VersionOutcome.Open, Versions.Find("core", 3)!.Fate);
+        Assert.Equal(VersionOutcome.Open, Versions.Find("core", 3)!.Outcome);
     }
 
     /// <summary>
@@ -89,7 +89,7 @@ public sealed class ComponentVersionTests
             _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy").At(_nowMs)).Refused
         );
         Put(2);
-        Assert.Equal(VersionOutcome.Ran, Versions.Find("core", 1)!.Fate);
+        Assert.Equal(VersionOutcome.Ran, Versions.Find("core", 1)!.Outcome);
     }
 
     [Fact]
@@ -175,11 +175,11 @@ public sealed class ComponentVersionTests
 
     private void RequireSameOnDisk() =>
         Assert.Equal(
-            Versions.All.Select(item => (item.Component, item.Version, item.SpecJson, item.Fate)).Order(),
+            Versions.All.Select(item => (item.Component, item.Version, item.SpecJson, item.Outcome)).Order(),
             _records
                 .Rows[Tables.ComponentVersions]
                 .Select(row => ComponentVersionRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)))
-                .Select(item => (item.Component, item.Version, item.SpecJson, item.Fate))
+                .Select(item => (item.Component, item.Version, item.SpecJson, item.Outcome))
                 .Order()
         );
 }

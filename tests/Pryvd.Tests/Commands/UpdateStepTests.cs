@@ -25,7 +25,7 @@ public sealed class UpdateStepTests
             (3, 1, new UpdateState(UpdateStage.Returning, false, 2, "core/0 is in a crash loop")),
             (Core.Version, Core.RunVersion, Core.Update)
         );
-        Assert.Equal((VersionOutcome.Failed, "core/0 is in a crash loop"), (StoredVersion(2).Fate, StoredVersion(2).Reason));
+        Assert.Equal((VersionOutcome.Failed, "core/0 is in a crash loop"), (StoredVersion(2).Outcome, StoredVersion(2).Reason));
         Assert.Equal(
             ("component.rolled_back", "version 2 failed: core/0 is in a crash loop"),
             (_records.LastEvent.Kind, _records.LastEvent.Cause)
@@ -34,7 +34,10 @@ public sealed class UpdateStepTests
         // A rollback cannot itself be rolled back.
         Assert.Single(Step("roll_back", "again", to: 2).Refused);
         Assert.Empty(Step("finish", "all is well").Refused);
-        Assert.Equal((UpdateStage.None, 2L, VersionOutcome.Ran), (Core.Update.Stage, Core.Update.Failed, StoredVersion(3).Fate));
+        Assert.Equal(
+            (UpdateStage.None, 2L, VersionOutcome.Ran),
+            (Core.Update.Stage, Core.Update.Failed, StoredVersion(3).Outcome)
+        );
     }
 
     [Fact]
@@ -130,7 +133,7 @@ public sealed class UpdateStepTests
         Put(spec with { Checks = [new CheckSpec("http", CheckKind.Http, "http", "/missing", [], 1_000, 1_000, 1, 1, 0)] });
         Put(spec with { Command = ["/bin/new"] });
 
-        Assert.Equal((VersionOutcome.Ran, VersionOutcome.Open), (StoredVersion(1).Fate, StoredVersion(2).Fate));
+        Assert.Equal((VersionOutcome.Ran, VersionOutcome.Open), (StoredVersion(1).Outcome, StoredVersion(2).Outcome));
         Assert.Equal(1, _records.State.Running.Versions.LastThatRan(Core)?.Version);
     }
 
@@ -251,7 +254,7 @@ public sealed class UpdateStepTests
         );
         Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Put(spec with { Command = ["/bin/new"] });
-        Assert.Equal(VersionOutcome.Ran, StoredVersion(1).Fate);
+        Assert.Equal(VersionOutcome.Ran, StoredVersion(1).Outcome);
     }
 
     private void Put(ComponentSpec spec) =>

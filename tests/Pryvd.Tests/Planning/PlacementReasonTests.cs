@@ -15,7 +15,10 @@ public sealed class PlacementReasonTests
 
     [Theory]
     [InlineData(HomePolicy.Wait, "node n1 is its home and has its data")]
-    [InlineData(HomePolicy.Anywhere, "the instance was placed on node n1, and stays there until that node is drained, dies or leaves the cluster")]
+    [InlineData(
+        HomePolicy.Anywhere,
+        "the instance was placed on node n1, and stays there until that node is drained, dies or leaves the cluster"
+    )]
     public void A_restarted_component_is_no_longer_explained_as_stopped(HomePolicy home, string why)
     {
         var spec = TestSpec.Create("core", 1) with { Home = home };

@@ -210,11 +210,16 @@ internal sealed class PlanWorld
         }
     }
 
-    private void SetFate(Component component, VersionOutcome fate) =>
+    private void SetFate(Component component, VersionOutcome outcome) =>
         Running(running =>
             running with
             {
-                Versions = running.Versions.Put(running.Versions.Find(component.Name, component.Version)! with { Fate = fate }),
+                Versions = running.Versions.Put(
+                    running.Versions.Find(component.Name, component.Version)! with
+                    {
+                        Outcome = outcome,
+                    }
+                ),
             }
         );
 

@@ -60,7 +60,10 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         var source = Relative(target);
         if (_created.GetValueOrDefault(source, Kind.Folder) != Kind.File || source == Relative(name))
         {
-            throw Rejected(name, $"the entry is a hard link to '{Sanitize(target)}', which is not an earlier file in the archive");
+            throw Rejected(
+                name,
+                $"the entry is a hard link to '{Sanitize(target)}', which is not an earlier file in the archive"
+            );
         }
 
         var path = AddEntry(name, Kind.File);
@@ -155,7 +158,10 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             var part = end < 0 ? path : path[..end];
             if (!_created.TryAdd(part, Kind.Folder) && _created[part] != Kind.Folder)
             {
-                throw Rejected(name, $"'{Sanitize(part)}' is used as a folder, but an earlier entry with that name is not a folder");
+                throw Rejected(
+                    name,
+                    $"'{Sanitize(part)}' is used as a folder, but an earlier entry with that name is not a folder"
+                );
             }
 
             Directory.CreateDirectory(Path.Combine(folder, part), FolderMode);

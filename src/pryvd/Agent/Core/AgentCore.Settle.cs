@@ -351,7 +351,8 @@ public sealed partial class AgentCore
             { Assignment.Wanted: false } => "the instance should not run",
             { Assignment.IsStandIn: true } => "the stand-in is no longer needed",
             { Current: { } current } when current.Run != run => "a newer process has replaced this one",
-            _ when HasLostNetwork(runtime) => $"the instance uses the network of {runtime.Assignment.Spec.Network}, which restarted",
+            _ when HasLostNetwork(runtime) =>
+                $"the instance uses the network of {runtime.Assignment.Spec.Network}, which restarted",
             _ when runtime.RunToRestart == run => "a restart of this part was requested",
             { Current: { } current } when !runtime.BelongsToAssignment(current) => "the instance was assigned to this node again",
             { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>

@@ -287,7 +287,11 @@ public static class LocalDiff
 
         if (runtime.ThawFailure is { } failure && nowMs < failure.RetryAtMs)
         {
-            return LocalStep.Status(InstanceState.Unhealthy, $"the instance's data may be frozen: {failure.Reason}", failure.RetryAtMs);
+            return LocalStep.Status(
+                InstanceState.Unhealthy,
+                $"the instance's data may be frozen: {failure.Reason}",
+                failure.RetryAtMs
+            );
         }
 
         var action = runtime.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;

@@ -194,7 +194,10 @@ public sealed record ReportSchedule(
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {
-        runtime = runtime with { Status = runtime.Status is { } own ? own with { Served = ServedPorts.None, FailedParts = "" } : null };
+        runtime = runtime with
+        {
+            Status = runtime.Status is { } own ? own with { Served = ServedPorts.None, FailedParts = "" } : null,
+        };
         if (runtime.Status is not { ReasonCode: not StatusReason.None } status)
         {
             return runtime;

@@ -153,7 +153,9 @@ internal sealed class ExecSessions
         {
             if (waited >= PreviousShellTimeout)
             {
-                throw Errors.Conflict($"{instance} is stopped, and another exec session is using its data; close that session first.");
+                throw Errors.Conflict(
+                    $"{instance} is stopped, and another exec session is using its data; close that session first."
+                );
             }
 
             await Task.Delay(PollInterval, cancel);

@@ -19,7 +19,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     /// </summary>
     private const string BundleKey = "";
 
-    private const string FolderMark = "folder";
+    private const string FolderFingerprint = "folder";
 
     private readonly string _folder = home + homePath;
     private readonly string _manifest = HomeState.PathOf(home, "bundles", homePath);
@@ -42,17 +42,19 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         }
 
         previous.Remove(BundleKey);
-        var next = Entries(source, "").ToDictionary(path => path, path => MarkOf(source + path)!, StringComparer.Ordinal);
+        var next = Entries(source, "").ToDictionary(path => path, path => FingerprintOf(source + path)!, StringComparer.Ordinal);
         foreach (
-            var (path, mark) in previous.Where(entry => !next.ContainsKey(entry.Key)).OrderByDescending(entry => entry.Key.Length)
+            var (path, fingerprint) in previous
+                .Where(entry => !next.ContainsKey(entry.Key))
+                .OrderByDescending(entry => entry.Key.Length)
         )
         {
-            RemoveIfUnchanged(path, mark);
+            RemoveIfUnchanged(path, fingerprint);
         }
 
-        foreach (var (path, mark) in next.Where(entry => previous.GetValueOrDefault(entry.Key) != entry.Value))
+        foreach (var (path, fingerprint) in next.Where(entry => previous.GetValueOrDefault(entry.Key) != entry.Value))
         {
-            Put(source + path, path, mark, previous.GetValueOrDefault(path));
+            Put(source + path, path, fingerprint, previous.GetValueOrDefault(path));
         }
 
         DiskSync.Flush(_folder);
@@ -72,14 +74,14 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     /// <summary>
     /// Returns a fingerprint of a file, folder or link for detecting changes, or null if the path does not exist.
     /// </summary>
-    private static string? MarkOf(string path)
+    private static string? FingerprintOf(string path)
     {
         switch (FileStat.FromPath(path))
         {
             case null:
                 return null;
             case { IsFolder: true }:
-                return FolderMark;
+                return FolderFingerprint;
             case { IsFile: true } stat:
                 using (var content = File.OpenRead(path))
                 {
@@ -92,15 +94,19 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         }
     }
 
-    private void RemoveIfUnchanged(string path, string mark)
+    private void RemoveIfUnchanged(string path, string fingerprint)
     {
         var target = _folder + path;
-        if (!ParentsOf(path).All(parent => IsFolder(_folder + parent)) || MarkOf(target) != mark || IsDatabase(target))
+        if (
+            !ParentsOf(path).All(parent => IsFolder(_folder + parent))
+            || FingerprintOf(target) != fingerprint
+            || IsDatabase(target)
+        )
         {
             return;
         }
 
-        if (mark != FolderMark)
+        if (fingerprint != FolderFingerprint)
         {
             File.Delete(target);
         }
@@ -110,7 +116,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         }
     }
 
-    private void Put(string source, string path, string mark, string? previousMark)
+    private void Put(string source, string path, string fingerprint, string? previousFingerprint)
     {
         // Checks the parent folders. The container may have removed one, or replaced it with a link that points outside the data
         // folder.
@@ -121,18 +127,18 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         }
 
         var target = _folder + path;
-        var present = MarkOf(target);
-        if (present == mark || IsDatabase(target))
+        var present = FingerprintOf(target);
+        if (present == fingerprint || IsDatabase(target))
         {
             return;
         }
 
-        if (present != previousMark || present == FolderMark || mark == FolderMark)
+        if (present != previousFingerprint || present == FolderFingerprint || fingerprint == FolderFingerprint)
         {
             SetAside(path);
         }
 
-        if (mark == FolderMark)
+        if (fingerprint == FolderFingerprint)
         {
             CreateFolder(source, path);
             return;

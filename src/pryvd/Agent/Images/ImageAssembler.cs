@@ -63,7 +63,9 @@ internal sealed class ImageAssembler(ArtifactStore store)
         await AddStoredLayersAsync(digests, layers, cancel);
         if (digests.FirstOrDefault(digest => !layers.ContainsKey(digest)) is { } missing)
         {
-            throw new ArtifactException($"This node no longer has the layer {missing}. Run the command again to upload the layer.");
+            throw new ArtifactException(
+                $"This node no longer has the layer {missing}. Run the command again to upload the layer."
+            );
         }
 
         var (sha256, size) = await store.ImportAsync(part => WriteAsync(part, config, digests, layers, cancel));

@@ -283,7 +283,9 @@ internal sealed class NodeImages(string? enginePath)
             EngineProgress.EnsureSuccess(output);
             return engine.Find($"/images/{image.Id}/json")
                 ?? FindLoadedImage(engine, output)
-                ?? throw new EngineException($"the engine did not load the image: {Model.Clip.To(output.Trim(), MaxErrorLength)}");
+                ?? throw new EngineException(
+                    $"the engine did not load the image: {Model.Clip.To(output.Trim(), MaxErrorLength)}"
+                );
         }
         catch (EngineException failure) when (failure.Message.Contains(NoSpace, StringComparison.Ordinal))
         {

@@ -145,7 +145,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
             var aliases = NetworkNames.Aliases(published.State, container.Instance.Component, container.Instance.Part);
             HostsFile.Update(container.HostsPath, published.Names.Concat(aliases), cluster.Network);
         }
-        catch (Exception gone) when (gone is FileNotFoundException or DirectoryNotFoundException)
+        catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
             // The container was removed since it was listed.
         }

@@ -38,7 +38,10 @@ internal static class DataDecisionHandler
             if (IsUnverifiedHome(context, assignment, request.Adopt))
             {
                 context.Session.Context.Trust.Release(instance);
-                context.Session.Context.Logger.LogWarning("{Instance} starts although this node's disk is not verified, as an operator requested", instance);
+                context.Session.Context.Logger.LogWarning(
+                    "{Instance} starts although this node's disk is not verified, as an operator requested",
+                    instance
+                );
                 return (instance, reply);
             }
 
@@ -113,7 +116,13 @@ internal static class DataDecisionHandler
         }
 
         context.Folders.RequireAdoptable(assignment, folder, isHome);
-        await DataReports.RecordReplacementAsync(context.Leader, context.Session, assignment, "the instance adopted a folder", cancel);
+        await DataReports.RecordReplacementAsync(
+            context.Leader,
+            context.Session,
+            assignment,
+            "the instance adopted a folder",
+            cancel
+        );
         context.Folders.Adopt(assignment, folder, isHome, marker);
     }
 

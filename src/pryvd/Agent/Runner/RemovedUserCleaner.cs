@@ -162,7 +162,7 @@ internal sealed class RemovedUserCleaner(
     /// <summary>Tells the operator to delete user data manually, for a component without a 'delete' hook.</summary>
     public static string ManualDeletionMessage(Assignment assignment, IReadOnlyList<UserTombstone> users) =>
         $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved away. "
-            + $"{assignment.Instance.Component} has no delete hook, so you must delete that data manually";
+        + $"{assignment.Instance.Component} has no delete hook, so you must delete that data manually";
 
     /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
     /// <param name="marker">The data's marker file, which records how old the data is. Null if the age is unknown.</param>

@@ -27,7 +27,7 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
             var (before, now) = (Existing.Record, Imported.Record);
             var consequence =
                 $"This project, from {now.Folder} on {now.Machine}, replaces the existing component and gets its data. "
-                    + "If this is a different project, give it a name of its own with 'name:' at the top of the compose file.";
+                + "If this is a different project, give it a name of its own with 'name:' at the top of the compose file.";
             if (before.Folder.Length > 0)
             {
                 return (before.Machine, before.Folder) == (now.Machine, now.Folder)

@@ -40,7 +40,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
 
         if (sources.Where(file => ComposeFile.IsComposeFile(file.Yaml)).ToList() is not [var first, .. var others] composed)
         {
-            return await FromTexts(call, sources, new ImageResolver(call) { IsPulled = isPulled });
+            return await FromSources(call, sources, new ImageResolver(call) { IsPulled = isPulled });
         }
 
         var (project, secrets) = await ProjectFile.ImportedAsync(
@@ -56,7 +56,11 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             Builds = isBuilt ? project.Builds : [],
             BuildFolder = ResolvePath(first.Path, "."),
         };
-        var loaded = await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], images);
+        var loaded = await FromSources(
+            call,
+            [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)],
+            images
+        );
         loaded.Files[^1].FromCompose = true;
         return loaded with { Secrets = secrets };
     }
@@ -65,7 +69,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// <param name="resolver">
     /// Resolves image names to exact images. If null, existing images are used, and none is built or checked for updates.
     /// </param>
-    public static async Task<ComponentFiles> FromTexts(
+    public static async Task<ComponentFiles> FromSources(
         Call call,
         IEnumerable<(string Path, string Yaml)> sources,
         ImageResolver? resolver = null

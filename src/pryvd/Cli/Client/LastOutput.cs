@@ -98,9 +98,8 @@ internal static class LastOutput
                     )
             )
             .ToList();
-        return instance.Parts.Count == 0
-            ? [instance.Id]
-            : (unhealthy.Count > 0 ? unhealthy : [.. instance.Parts]).Select(part => $"{instance.Id}/{part}");
+        var parts = unhealthy.Count > 0 ? unhealthy : [.. instance.Parts];
+        return parts.Count == 0 ? [instance.Id] : parts.Select(part => $"{instance.Id}/{part}");
     }
 
     private static async Task Print(Call call, Instance instance, string source)

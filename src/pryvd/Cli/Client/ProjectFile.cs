@@ -40,13 +40,13 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
 
         if (YamlTreeReader.Read(path, text).Documents.OfType<YamlMap>().Any(document => document.Find("component") is not null))
         {
-            var loaded = await ComponentFiles.FromTexts(call, [(path, text)]);
+            var loaded = await ComponentFiles.FromSources(call, [(path, text)]);
             var spec = SpecOf(loaded);
             return new ProjectFile(spec.Name, spec, loaded);
         }
 
         var (imported, secrets) = await ImportedAsync(call, path, text, running, others);
-        var files = await ComponentFiles.FromTexts(
+        var files = await ComponentFiles.FromSources(
             call,
             [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]
         ) with

@@ -9,7 +9,10 @@ namespace Pryvd.Cli.Client;
 internal sealed class RehearsalOptions
 {
     public Option<bool> Rehearse { get; } =
-        new("--rehearse") { Description = "Test the update on an isolated clone with the current data, without changing the component" };
+        new("--rehearse")
+        {
+            Description = "Test the update on an isolated clone with the current data, without changing the component",
+        };
 
     public Option<bool> Keep { get; } =
         new("--keep-clone") { Description = "With --rehearse: do not delete the clone afterwards" };

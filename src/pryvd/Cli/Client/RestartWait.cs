@@ -20,7 +20,7 @@ internal sealed class RestartWait(Call call, string name)
     public string? Only { get; init; }
 
     private readonly InstanceLines _lines = new(call);
-    private (Deadline End, string Said) _step;
+    private (Deadline End, string Detail) _step;
     private Deadline? _failureDeadline;
 
     /// <returns>The final state of the component.</returns>
@@ -83,7 +83,7 @@ internal sealed class RestartWait(Call call, string name)
 
         // Restart the timeout whenever the rolling restart makes progress, because the timeout applies to each instance
         // separately.
-        _step = detail == _step.Said ? _step : (Deadline.In(call.LongTimeout), detail);
+        _step = detail == _step.Detail ? _step : (Deadline.In(call.LongTimeout), detail);
         _failureDeadline =
             state == "halted" || (missing is { Outdated: false } && ComponentFormatter.NeedsOperator(missing))
                 ? _failureDeadline ?? Deadline.In(FailureGracePeriod)
@@ -95,7 +95,9 @@ internal sealed class RestartWait(Call call, string name)
 
     private CliException Halted(Component now, Instance? missing)
     {
-        var what = missing is null ? now.Update?.Detail ?? "the instance's state is unknown" : ComponentFormatter.Missing(missing);
+        var what = missing is null
+            ? now.Update?.Detail ?? "the instance's state is unknown"
+            : ComponentFormatter.Missing(missing);
         return CliException.Failed(
             $"The restart of {name} is halted, because {(_step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "")}",
             $"'pryvd component explain {what.Split(' ')[0]}' shows why; the other instances restart when this one is "

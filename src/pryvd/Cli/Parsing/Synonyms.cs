@@ -114,7 +114,7 @@ internal static class Synonyms
     ];
 
     /// <summary>Commands without an equivalent, and what to do instead.</summary>
-    private static readonly (string Words, string Instead)[] Unsupported =
+    private static readonly (string Aliases, string Instead)[] Unsupported =
     [
         (
             "start|stop|restart",
@@ -243,5 +243,5 @@ internal static class Synonyms
 
     /// <summary>Returns advice for an unsupported command, or null if there is none.</summary>
     public static string? Instead(string word) =>
-        Unsupported.FirstOrDefault(other => other.Words.Split('|').Contains(word)).Instead;
+        Unsupported.FirstOrDefault(other => other.Aliases.Split('|').Contains(word)).Instead;
 }

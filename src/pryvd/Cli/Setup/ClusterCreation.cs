@@ -98,7 +98,8 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
             await first.Machine.RunAsync("create the cluster", $"pryvd init --cluster {ShellQuote.Quote(name)} >/dev/null");
         }
 
-        return await ClusterIdAsync(first) ?? throw CliException.Failed($"{first.Machine.Host} is still not in a cluster after 'pryvd init'.");
+        return await ClusterIdAsync(first)
+            ?? throw CliException.Failed($"{first.Machine.Host} is still not in a cluster after 'pryvd init'.");
     }
 
     /// <summary>

@@ -27,7 +27,7 @@ internal static class BackupForget
         {
             Description =
                 "Select another cluster's backups in the same location, by the name that 'pryvd backup list' shows "
-                    + "[default: this cluster]",
+                + "[default: this cluster]",
             HelpName = "CLUSTER",
         };
         var yes = Flags.Yes();

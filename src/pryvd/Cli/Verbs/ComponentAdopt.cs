@@ -15,8 +15,8 @@ internal static class ComponentAdopt
         {
             Description =
                 "Folder to move into the instance's home, which must be on the same disk. Write NODE:FOLDER for a "
-                    + "folder on another node; the instance then moves to that node. A path that starts with homes/ is "
-                    + "relative to the node's data folder",
+                + "folder on another node; the instance then moves to that node. A path that starts with homes/ is "
+                + "relative to the node's data folder",
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };

@@ -66,7 +66,7 @@ internal static class ComponentFailover
         {
             age +=
                 ". The standby is older than the last restore, rollback, adopt or forget-data, so the data that was "
-                    + "replaced then comes back";
+                + "replaced then comes back";
         }
 
         return standby is null

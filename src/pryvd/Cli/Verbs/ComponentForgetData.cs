@@ -16,7 +16,7 @@ internal static class ComponentForgetData
         {
             Description =
                 "Name of the target node [default: the instance's current node; if that node was removed, the cluster "
-                    + "chooses one]",
+                + "chooses one]",
             HelpName = "NODE",
         };
         return new Verb(

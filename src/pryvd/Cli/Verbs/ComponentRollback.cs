@@ -13,7 +13,10 @@ internal static class ComponentRollback
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        var to = Versions.Option("--to", "The version to restore [default: the last version that ran and differs from the current one]");
+        var to = Versions.Option(
+            "--to",
+            "The version to restore [default: the last version that ran and differs from the current one]"
+        );
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
         var data = new Option<bool>("--data")
@@ -135,7 +138,7 @@ internal static class ComponentRollback
         var now = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         var ages = restorable.Select(instance =>
             $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, which is "
-                + $"{Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
+            + $"{Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
         );
         await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nThe current data is kept as a separate copy for a day.");
         return [.. restorable.Select(instance => instance.Id)];

@@ -15,7 +15,7 @@ internal static class DataRestore
         {
             Description =
                 "Confirm that the instance's machine is switched off. Needed to restore the standby while the "
-                    + "instance's node is unresponsive",
+                + "instance's node is unresponsive",
         };
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(

@@ -13,7 +13,7 @@ internal static class ExecVerb
         {
             Description =
                 "An instance or one of its parts, by its full name or an unambiguous short form: wiki, wiki/0, wiki/db "
-                    + "or wiki/0/db",
+                + "or wiki/0/db",
         };
         var command = new Argument<string[]?>("COMMAND")
         {

@@ -14,7 +14,8 @@ internal static class LeaveVerb
     {
         var force = new Option<bool>("--force")
         {
-            Description = "Leave without contacting the cluster, if the cluster no longer exists or has already removed this node",
+            Description =
+                "Leave without contacting the cluster, if the cluster no longer exists or has already removed this node",
         };
         var purge = new Option<bool>("--purge")
         {

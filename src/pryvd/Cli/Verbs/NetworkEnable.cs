@@ -15,7 +15,8 @@ internal static class NetworkEnable
     {
         var range = new Option<string>("--range")
         {
-            Description = "A private /16 range for the network's addresses (default: 10.74.0.0/16, or another one that is free on "
+            Description =
+                "A private /16 range for the network's addresses (default: 10.74.0.0/16, or another one that is free on "
                 + "all nodes)",
             HelpName = "RANGE",
         };

@@ -91,7 +91,10 @@ internal static class NodeAdd
                 && !nodes.Any(known => known.Name == node.Name && known.State != "decommissioned")
             )
             {
-                setup.AddProblem(node.Machine.Host, "the machine was removed from this cluster. Run 'pryvd leave --force' on that machine first.");
+                setup.AddProblem(
+                    node.Machine.Host,
+                    "the machine was removed from this cluster. Run 'pryvd leave --force' on that machine first."
+                );
             }
         }
     }

@@ -16,10 +16,7 @@ internal static class NodeOperation
     public static Option<string> Cause() => new("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
 
     public static Option<bool> MayLeave() =>
-        new("--may-leave")
-        {
-            Description = "Allow the data to leave the location that the component's 'stays_in' specifies",
-        };
+        new("--may-leave") { Description = "Allow the data to leave the location that the component's 'stays_in' specifies" };
 
     public static Option<bool> AcceptLoss() =>
         new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };

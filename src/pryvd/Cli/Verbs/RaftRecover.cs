@@ -15,7 +15,7 @@ internal static class RaftRecover
         {
             Description =
                 "File with the recovery key that init wrote, or - for standard input. Needed if this node does not "
-                    + "have the cluster's keys",
+                + "have the cluster's keys",
             HelpName = "FILE",
         };
         var yes = Flags.Yes();
@@ -50,8 +50,8 @@ internal static class RaftRecover
 
     private static string ConfirmationText(RecoverReply reply) =>
         $"{reply.Message} This node has entries up to {reply.LastIndex} (term {reply.LastTerm}) and knows that those up "
-            + $"to {reply.CommitIndex} are committed. Later entries on other nodes are lost. Members that must join again: "
-            + $"{(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
+        + $"to {reply.CommitIndex} are committed. Later entries on other nodes are lost. Members that must join again: "
+        + $"{(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
 
     private static JsonObject ToJson(RecoverReply reply) =>
         new()

@@ -22,7 +22,7 @@ internal static class SnapshotRestore
         {
             Description =
                 "Folder for the node's identity, if the daemon uses a separate folder for it (PRYVD_IDENTITY_DIR) "
-                    + "[default: identity in --data-dir]",
+                + "[default: identity in --data-dir]",
             HelpName = "DIR",
         };
         var key = new Option<string>("--recovery-key")

@@ -26,7 +26,7 @@ internal static class UserAdd
         {
             Description =
                 "Location in which the user's data must stay: a datacenter, or a value of the tag that the component's "
-                    + "'stays_in' names",
+                + "'stays_in' names",
             HelpName = "PLACE",
         };
         var tags = Flags.Tags();
@@ -36,7 +36,7 @@ internal static class UserAdd
         {
             Description =
                 "File with one user per line, or - for standard input. If a user already has data, add the instance "
-                    + "after the name. Existing users are not moved",
+                + "after the name. Existing users are not moved",
             HelpName = "FILE",
         };
         return new Verb(

@@ -28,7 +28,7 @@ internal static class VarGenerate
         {
             Description =
                 "Generate a certificate and key (PEM) for this host name. The certificate is for TLS between programs "
-                    + "that share it and trust no other",
+                + "that share it and trust no other",
             HelpName = "NAME",
             Validators = { result => CheckName(result) },
         };

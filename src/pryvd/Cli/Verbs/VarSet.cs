@@ -15,7 +15,7 @@ internal static class VarSet
         {
             Description =
                 "VALUE is JSON if it parses as JSON, otherwise a string; @FILE reads the value from a file, and - from "
-                    + "standard input. One trailing newline is removed",
+                + "standard input. One trailing newline is removed",
             Arity = ArgumentArity.OneOrMore,
         };
         pairs.Validators.Add(Flags.CheckPairs);
@@ -24,8 +24,7 @@ internal static class VarSet
         var json = new Option<bool>("--json") { Description = "Every VALUE must be JSON" };
         var secret = new Option<bool>("--secret")
         {
-            Description =
-                "Encrypt the value; it is shown only with --reveal. The variable stays secret when it is set again",
+            Description = "Encrypt the value; it is shown only with --reveal. The variable stays secret when it is set again",
         };
         var plain = new Option<bool>("--plain") { Description = "Turn a secret into a plain, readable variable" };
         var ifVersion = Flags.IfVersion();

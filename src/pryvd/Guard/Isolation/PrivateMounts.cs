@@ -23,7 +23,7 @@ internal static class PrivateMounts
     /// </summary>
     private const nint SetMountAttributes = 442;
     private const nint CurrentFolder = -100;
-    private const nint WholeTree = 0x8000;
+    private const nint AtRecursive = 0x8000;
     private const ulong ReadOnlyAttribute = 1;
 
     private const UnixFileMode Traversable = (UnixFileMode)0b111_101_101;
@@ -49,7 +49,7 @@ internal static class PrivateMounts
         var runtimeFolders = Directory.Exists(RuntimeFolder) ? Directory.GetDirectories(RuntimeFolder) : [];
         try
         {
-            SetReadOnly("/", isReadOnly: true, WholeTree);
+            SetReadOnly("/", isReadOnly: true, AtRecursive);
             SetReadOnly("/proc", isReadOnly: false, 0);
             Cover(TemporaryFolders, "mode=1777");
             Array.ForEach(runtimeFolders, folder => CreateFolder(folder, WritableByAll));

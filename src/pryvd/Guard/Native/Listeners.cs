@@ -42,7 +42,7 @@ internal static class Listeners
             return null;
         }
 
-        var all = ProcessTable.All().ToLookup(process => process.Facts.StartTicks >= ticks, process => process.Pid);
+        var all = ProcessTable.All().ToLookup(process => process.Stat.StartTicks >= ticks, process => process.Pid);
         return all[true].Any(pid => Holds(pid, sockets))
             ? null
             : all[false].Select(pid => (int?)pid).FirstOrDefault(pid => Holds(pid!.Value, sockets));

@@ -60,7 +60,7 @@ internal static class ProcessTable
     }
 
     /// <summary>Returns all live processes.</summary>
-    public static IEnumerable<(int Pid, ProcessStat Facts)> All()
+    public static IEnumerable<(int Pid, ProcessStat Stat)> All()
     {
         foreach (var pid in Pids())
         {

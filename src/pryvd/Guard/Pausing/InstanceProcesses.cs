@@ -26,7 +26,7 @@ internal sealed class InstanceProcesses(IReadOnlyDictionary<int, string> runs, I
         var all = ProcessTable
             .All()
             .Where(process => process.Pid != Environment.ProcessId)
-            .ToDictionary(process => process.Pid, process => process.Facts);
+            .ToDictionary(process => process.Pid, process => process.Stat);
         var family = all.Where(process => runs.ContainsKey(process.Key) || HasMarkerOrCgroup(process.Key, process.Value))
             .ToDictionary();
         for (var before = -1; before != family.Count; )

@@ -240,7 +240,7 @@ internal sealed class Systemd(GuardFolder folder)
             .. ProcessTable
                 .All()
                 .Where(process => ProcessTable.ControlGroupsOf(process.Pid).Contains("/" + unit, StringComparison.Ordinal))
-                .OrderBy(process => process.Facts.StartTicks)
+                .OrderBy(process => process.Stat.StartTicks)
                 .Select(process => process.Pid),
         ];
 

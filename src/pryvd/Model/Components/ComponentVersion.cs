@@ -34,7 +34,7 @@ public sealed record ComponentVersion
 
     public required string Cause { get; init; }
 
-    public VersionOutcome Fate { get; init; } = VersionOutcome.Open;
+    public VersionOutcome Outcome { get; init; } = VersionOutcome.Open;
 
     /// <summary>The reason why the version failed.</summary>
     public string Reason { get; init; } = "";

@@ -14,7 +14,8 @@ public static partial class SpecRules
         return process switch
         {
             _ when spec.IsReplicated => "replicas are updated one at a time instead",
-            _ when RunOnce.AppliesTo(process) || spec.Schedule is not null => "the part runs once, so there is nothing to take over",
+            _ when RunOnce.AppliesTo(process) || spec.Schedule is not null =>
+                "the part runs once, so there is nothing to take over",
             { Driver: Driver.Systemd } => "an instance has only one systemd unit",
             _ when sharesNetwork => "the part shares a network with another part",
             _ when !IsComponentName(standIn) => "the part's name is too long to derive a name for its temporary replacement",

@@ -267,7 +267,10 @@ public static partial class SpecRules
         {
             if (spec.Spread[i] == "node")
             {
-                yield return new SpecError($"spread[{i}]", "instances are always spread over nodes, after the listed failure domains; remove 'node'");
+                yield return new SpecError(
+                    $"spread[{i}]",
+                    "instances are always spread over nodes, after the listed failure domains; remove 'node'"
+                );
             }
             else if (!Names.IsName(spec.Spread[i]))
             {

@@ -25,7 +25,7 @@ public sealed record VersionTable
         LastThatRan(current)
         ?? VersionsOf(current.Name)
             .Values.LastOrDefault(item =>
-                item.Version < current.Version && item.Fate != VersionOutcome.Failed && item.SpecJson != current.SpecJson
+                item.Version < current.Version && item.Outcome != VersionOutcome.Failed && item.SpecJson != current.SpecJson
             );
 
     /// <summary>
@@ -34,7 +34,7 @@ public sealed record VersionTable
     public ComponentVersion? LastThatRan(Component current) =>
         VersionsOf(current.Name)
             .Values.LastOrDefault(item =>
-                item.Version < current.Version && item.Fate == VersionOutcome.Ran && item.SpecJson != current.SpecJson
+                item.Version < current.Version && item.Outcome == VersionOutcome.Ran && item.SpecJson != current.SpecJson
             );
 
     public VersionTable Put(ComponentVersion item) =>

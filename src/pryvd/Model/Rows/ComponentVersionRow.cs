@@ -12,7 +12,7 @@ public static class ComponentVersionRow
             .Number("time_ms", item.TimeMs)
             .Actor("actor", item.Actor)
             .Text("cause", item.Cause)
-            .Text("fate", item.Fate.Word())
+            .Text("fate", item.Outcome.Word())
             .OptionalText("reason", item.Reason)
             .Json("spec", item.SpecJson)
             .End();
@@ -24,7 +24,7 @@ public static class ComponentVersionRow
             TimeMs = row.Number("time_ms"),
             Actor = row.Actor("actor"),
             Cause = row.Text("cause"),
-            Fate = row.Choice<VersionOutcome>("fate"),
+            Outcome = row.Choice<VersionOutcome>("fate"),
             Reason = row.OptionalText("reason"),
             SpecJson = row.Json("spec"),
         });

@@ -11,8 +11,7 @@ public static class InstanceStatusRow
     /// <summary>Formats a status for an event.</summary>
     public static string Show(InstanceStatus item) => Fields(item).EndText();
 
-    public static InstanceStatus Read(string key, string json) =>
-        RowReader.Read(key, json, row => new InstanceStatus(
+    public static InstanceStatus Read(string key, string json) => RowReader.Read(key, json, row => new InstanceStatus(
             row.Instance(),
             new NodeId(row.Text("node")),
             row.Number("generation"),

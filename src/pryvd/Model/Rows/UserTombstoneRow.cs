@@ -39,7 +39,7 @@ public static class UserTombstoneRow
     /// Extracts the instance and the log position of the user's removal from a row key. Returns null if the key does not contain
     /// a user.
     /// </summary>
-    public static (InstanceId Instance, string Left)? ParseKey(string key) =>
+    public static (InstanceId Instance, string RemovedAt)? ParseKey(string key) =>
         key.Split('/') is [var component, var ordinal, var position, _]
         && int.TryParse(ordinal, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? (new InstanceId(component, number), position)

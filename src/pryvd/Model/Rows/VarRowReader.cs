@@ -25,9 +25,7 @@ public sealed class VarRowReader
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or FormatException)
         {
-            throw new RowDamageException(
-                $"row '{Encoding.UTF8.GetString(key)}' is damaged ({damage.Message})"
-            );
+            throw new RowDamageException($"row '{Encoding.UTF8.GetString(key)}' is damaged ({damage.Message})");
         }
     }
 

@@ -14,10 +14,10 @@ internal static class NameNormalizer
     private static readonly Dictionary<char, (char Letter, char Mark)> Decompositions = Triples(
             UnicodeTables.Composed + UnicodeTables.Split
         )
-        .ToDictionary(item => item.Whole, item => (item.Letter, item.Mark));
+        .ToDictionary(item => item.Composed, item => (item.Letter, item.Mark));
 
     private static readonly Dictionary<(char, char), char> Compositions = Triples(UnicodeTables.Composed)
-        .ToDictionary(item => (item.Letter, item.Mark), item => item.Whole);
+        .ToDictionary(item => (item.Letter, item.Mark), item => item.Composed);
 
     /// <summary>Character ranges with their combining class.</summary>
     private static readonly (char First, char Last, char Class)[] Classes = [.. Triples(UnicodeTables.Classes)];
@@ -129,6 +129,6 @@ internal static class NameNormalizer
     private static int ClassOf(char character) =>
         character < Classes[0].First ? 0 : Classes.FirstOrDefault(run => character >= run.First && character <= run.Last).Class;
 
-    private static IEnumerable<(char Whole, char Letter, char Mark)> Triples(string text) =>
+    private static IEnumerable<(char Composed, char Letter, char Mark)> Triples(string text) =>
         text.Chunk(3).Select(three => (three[0], three[1], three[2]));
 }

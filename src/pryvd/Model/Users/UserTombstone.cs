@@ -25,7 +25,14 @@ public sealed record UserTombstone(
 {
     /// <summary>Creates the summary tombstone that replaces all pruned tombstones of an instance.</summary>
     public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) =>
-        new(instance, "", "removed users whose names the cluster no longer records", removedAt, beforeMs, IsDeletionPending: true);
+        new(
+            instance,
+            "",
+            "removed users whose names the cluster no longer records",
+            removedAt,
+            beforeMs,
+            IsDeletionPending: true
+        );
 
     public bool IsUnnamed => Key.Length == 0;
 }

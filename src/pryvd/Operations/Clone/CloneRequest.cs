@@ -70,8 +70,10 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
 
         if (Current.KeepsData && (Current.Parts.Count > 0) != (Next.Parts.Count > 0))
         {
-            throw Errors.Conflict($"The new version of {Current.Name} would not find its data, because a component with parts uses different "
-                + "folders.");
+            throw Errors.Conflict(
+                $"The new version of {Current.Name} would not find its data, because a component with parts uses different "
+                    + "folders."
+            );
         }
 
         var next = SpecOf(Next with { Count = Current.Count }, isIsolated);

@@ -264,7 +264,7 @@ public static class RestoreJob
             var stoppedMs = Math.Max(copyMs, StandbySchedule.StoppedAtMs(input.State, assignment) ?? input.NowMs);
             var interval =
                 $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} exist only in the "
-                    + "previous data, which was set aside";
+                + "previous data, which was set aside";
             next = next.With(Notice, next.Get(Notice).Length == 0 ? interval : $"{interval}. {next.Get(Notice)}");
         }
 

@@ -95,7 +95,10 @@ public static class RollJob
 
         if (node.Id == input.Leader && input.MayHandOver)
         {
-            return new StepResult(StepOutcome.HandOver, $"{node.Name} is the leader, so another node takes over leadership first");
+            return new StepResult(
+                StepOutcome.HandOver,
+                $"{node.Name} is the leader, so another node takes over leadership first"
+            );
         }
 
         var reboots = job.Get(Reboot);

@@ -30,7 +30,7 @@ public static class DataRollbackScheduler
         && assignment.SpecVersion == failed
         && copy?.PreUpdate is { } preUpdate
         && (DataRollbacks.AreRecorded(state) ? preUpdate.Version == failed : preUpdate.Version <= failed)
-        && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Fate: VersionOutcome.Ran }
+        && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Outcome: VersionOutcome.Ran }
         && !JobsOf(state, assignment).Any(job => job.Get(Failed) == failed && job.State is JobState.Done or JobState.Cancelled);
 
     /// <summary>Returns the restore jobs to start now.</summary>

@@ -93,7 +93,7 @@ public static class StandbySchedule
     public static bool ReplacesPreUpdateCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
         || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion)
-            is not { Fate: not VersionOutcome.Ran };
+            is not { Outcome: not VersionOutcome.Ran };
 
     /// <summary>
     /// Returns how long the instance may be paused while a standby refresh copies the last changes. The limit is higher for a

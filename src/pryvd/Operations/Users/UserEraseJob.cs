@@ -310,7 +310,11 @@ public static class UserEraseJob
         var eventsEndMs = input.NowMs + (long)TimeSpan.FromHours(input.State.Settings.EventsMaxAgeHours).TotalMilliseconds;
         var rememberedUntilMs = RetentionSpan.MaxRetention(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
         job = AddRemaining(job, eventsEndMs, "the name in events");
-        job = AddRemaining(job, 0, $"the user's name in job records, including this job, until more than {Limits.Jobs} later jobs have ended");
+        job = AddRemaining(
+            job,
+            0,
+            $"the user's name in job records, including this job, until more than {Limits.Jobs} later jobs have ended"
+        );
         job = AddRemaining(
             job,
             rememberedUntilMs,

@@ -40,7 +40,9 @@ internal static class PullServer
                 session,
                 child,
                 StatusCode.ResourceExhausted,
-                session.Leads ? "the node is the leader and serves only a few observers" : "the node already serves the maximum number of observers"
+                session.Leads
+                    ? "the node is the leader and serves only a few observers"
+                    : "the node already serves the maximum number of observers"
             );
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);
         try

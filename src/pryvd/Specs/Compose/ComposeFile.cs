@@ -140,7 +140,10 @@ public static class ComposeFile
         document.Take("version");
         if (document.Text("name") is not null)
         {
-            document.AddNote("name", "component names are cluster-wide; rename a component if another application uses the same name");
+            document.AddNote(
+                "name",
+                "component names are cluster-wide; rename a component if another application uses the same name"
+            );
         }
 
         foreach (var (name, volume) in (document.Take("volumes") as YamlMap)?.Entries ?? [])

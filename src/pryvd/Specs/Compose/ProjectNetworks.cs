@@ -122,7 +122,7 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             {
                 reason =
                     "is shared with other projects: the projects find each other by name if all of them run in pryvd "
-                        + "and the private network is on ('pryvd network enable')";
+                    + "and the private network is on ('pryvd network enable')";
             }
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {

@@ -187,7 +187,11 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     {
         if (_restart.IsOnce)
         {
-            _component.Add("run", "once", _restart.IsExplicit ? "" : "as in compose, where a service without 'restart' is not restarted");
+            _component.Add(
+                "run",
+                "once",
+                _restart.IsExplicit ? "" : "as in compose, where a service without 'restart' is not restarted"
+            );
         }
         else if (!_restart.IsExplicit)
         {

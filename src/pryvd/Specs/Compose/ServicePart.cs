@@ -177,7 +177,10 @@ internal sealed class ServicePart(
             || all.Any(other => NetworkOf(other, all) == service.Name);
         if (order == "start-first" && (restart.IsOnce || sharesNetwork))
         {
-            _deploy.AddNote("update_config", "a service that runs once or shares a network is always stopped before its new version starts");
+            _deploy.AddNote(
+                "update_config",
+                "a service that runs once or shares a network is always stopped before its new version starts"
+            );
         }
         else if (order is "start-first" or "stop-first")
         {

@@ -141,7 +141,7 @@ internal static class ServiceReader
                     }
                     : volume
             );
-        var others = service.Strings("volumes_from").Select(text => (Text: text, Words: text.Split(':'))).ToList();
+        var others = service.Strings("volumes_from").Select(text => (Text: text, Fields: text.Split(':'))).ToList();
         others
             .Where(other => IsContainerReference(other.Text))
             .ToList()
@@ -154,19 +154,19 @@ internal static class ServiceReader
         var inherited = others
             .Where(other =>
                 !IsContainerReference(other.Text)
-                && !chain.Contains(other.Words[0], StringComparer.Ordinal)
-                && project.Services.ContainsKey(other.Words[0])
+                && !chain.Contains(other.Fields[0], StringComparer.Ordinal)
+                && project.Services.ContainsKey(other.Fields[0])
             )
             .SelectMany(other =>
                 VolumesOf(
-                        other.Words[0],
-                        project.Services[other.Words[0]],
+                        other.Fields[0],
+                        project.Services[other.Fields[0]],
                         interpolator,
                         composeEnvironment,
                         project,
                         [.. chain, name]
                     )
-                    .Select(volume => other.Words.Contains("ro") ? volume with { IsReadOnly = true } : volume)
+                    .Select(volume => other.Fields.Contains("ro") ? volume with { IsReadOnly = true } : volume)
             );
         return [.. inherited.Concat(own).GroupBy(volume => volume.Target, StringComparer.Ordinal).Select(same => same.Last())];
     }

@@ -111,7 +111,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     /// <param name="reason">Describes the restricted traffic that the service received in compose.</param>
     public static string NoRouteAdvice(string reason) =>
         $"the service received {reason} in compose, but a route would admit all clients. Therefore no route was "
-            + "created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+        + "created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();

@@ -150,8 +150,10 @@ public static partial class Crontab
         {
             component.Add("run", "each_boot");
             component.Group("restart", () => component.Add("retries", 0));
-            addNote("@reboot: the command also runs once when the component is applied; for a long-running program, remove "
-                + "'run' and 'retries'");
+            addNote(
+                "@reboot: the command also runs once when the component is applied; for a long-running program, remove "
+                    + "'run' and 'retries'"
+            );
             return;
         }
 

@@ -29,7 +29,7 @@ internal sealed class UnitTokenizer
     private UnitTokenizer(string text, bool isValue) => (_text, _isValue) = (text, isValue);
 
     /// <summary>Returns the words before the first unclosed quote, where systemd stops parsing.</summary>
-    public static (IReadOnlyList<string> Words, bool IsWhole) Split(string text)
+    public static (IReadOnlyList<string> Words, bool IsComplete) Split(string text)
     {
         var (commands, isComplete) = new UnitTokenizer(text, isValue: false).Read(hasSeparators: false);
         return ([.. commands.SelectMany(tokens => tokens)], isComplete);
@@ -46,7 +46,7 @@ internal sealed class UnitTokenizer
     public static IReadOnlyList<IReadOnlyList<string>>? Commands(string text) =>
         new UnitTokenizer(text, isValue: false).Read(hasSeparators: true) is (var commands, true) ? commands : null;
 
-    private (IReadOnlyList<IReadOnlyList<string>> Commands, bool IsWhole) Read(bool hasSeparators)
+    private (IReadOnlyList<IReadOnlyList<string>> Commands, bool IsComplete) Read(bool hasSeparators)
     {
         var commands = new List<List<string>> { new() };
         while (SkipBlank())

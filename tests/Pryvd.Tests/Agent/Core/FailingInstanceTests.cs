@@ -149,7 +149,10 @@ public sealed class FailingInstanceTests
         world.Deliver(new AgentEvent.HealthChanged(Core0, run.Run, false, "connection refused"));
         world.Crash(run, 7);
 
-        Assert.Equal((InstanceState.Backoff, "the process exited with code 7"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Backoff, "the process exited with code 7"),
+            (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
     }
 
     [Fact]

@@ -71,7 +71,7 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
         var cleanupShell = ProcessTable
             .All()
             .Single(process =>
-                process.Facts.Parent == _lab.GuardPid
+                process.Stat.Parent == _lab.GuardPid
                 && File.ReadAllText($"/proc/{process.Pid}/cmdline").Contains("pryvd-guard-hold", StringComparison.Ordinal)
             )
             .Pid;

@@ -104,10 +104,7 @@ public sealed class MeterTests
         finally
         {
             foreach (
-                var pid in Pryvd
-                    .Guard.Native.ProcessTable.All()
-                    .Where(one => one.Facts.Session == shell.Id)
-                    .Select(one => one.Pid)
+                var pid in Pryvd.Guard.Native.ProcessTable.All().Where(one => one.Stat.Session == shell.Id).Select(one => one.Pid)
             )
             {
                 _ = Pryvd.Guard.Native.Sys.Kill(pid, 9);

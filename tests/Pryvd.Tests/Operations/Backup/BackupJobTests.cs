@@ -65,10 +65,7 @@ public sealed class BackupJobTests
             Step(TimeSpan.FromMinutes(waited));
         }
 
-        Assert.Equal(
-            (JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is using it"),
-            (Job.State, Job.Message)
-        );
+        Assert.Equal((JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is using it"), (Job.State, Job.Message));
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public sealed class SaveHooksTests : IDisposable
             CreateHooks("echo busy; false").DuringAsync(null, _ => SaveAsync(), default)
         );
         Assert.Equal("hook freeze exited with code 1: busy", refused.Message);
-        var hangs = CreateHooks("true") with { Longest = TimeSpan.FromMilliseconds(300) };
+        var hangs = CreateHooks("true") with { MaxFreezeTime = TimeSpan.FromMilliseconds(300) };
         var late = await Assert.ThrowsAsync<ResticException>(() =>
             hangs.DuringAsync(null, async stop => $"{await Task.Delay(-1, stop).ContinueWith(_ => 0, stop)}", default)
         );
@@ -52,7 +52,7 @@ public sealed class SaveHooksTests : IDisposable
     [Fact]
     public async Task A_snapshot_runs_between_the_hooks_and_is_cancelled_on_timeout()
     {
-        var hooks = CreateHooks("true") with { Moment = TimeSpan.FromMilliseconds(300) };
+        var hooks = CreateHooks("true") with { PauseLimit = TimeSpan.FromMilliseconds(300) };
         Assert.Null(await hooks.HoldAsync(null!, _ => SaveAsync(), default));
         Assert.Contains(
             "0.3 s (pryvd.hold_ms)",

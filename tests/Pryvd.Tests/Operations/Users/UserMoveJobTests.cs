@@ -98,7 +98,11 @@ public sealed class UserMoveJobTests
     {
         var world = new UserMoveWorld { CopyDuration = TimeSpan.FromSeconds(6), HasCursors = false };
         world.Until(job => world.IsFrozen(UserMoveWorld.Source) || !job.IsOpen);
-        Assert.Contains("takes 6 s, which exceeds the time for which the writes of ana may be frozen", world.Job.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "takes 6 s, which exceeds the time for which the writes of ana may be frozen",
+            world.Job.Message,
+            StringComparison.Ordinal
+        );
         world.AssertAtHome(UserMoveWorld.Source);
     }
 

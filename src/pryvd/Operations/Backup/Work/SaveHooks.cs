@@ -35,10 +35,12 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// <summary>
     /// Maximum time for which the instance's writes may be paused while the last changes to its files are copied.
     /// </summary>
-    public TimeSpan Moment { get; init; } = TimeSpan.FromMilliseconds(SettingRule.PauseLimitMs.Default);
+    [JsonPropertyName("Moment")]
+    public TimeSpan PauseLimit { get; init; } = TimeSpan.FromMilliseconds(SettingRule.PauseLimitMs.Default);
 
     /// <summary>Writes resume after this time, even if the backup repository hangs. Null if writes are not frozen.</summary>
-    public TimeSpan? Longest { get; init; }
+    [JsonPropertyName("Longest")]
+    public TimeSpan? MaxFreezeTime { get; init; }
 
     /// <summary>Serializes the hooks as an environment variable.</summary>
     /// <exception cref="WorkException">The value is too long for an environment variable.</exception>
@@ -69,7 +71,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     public async Task<string> DuringAsync(IDriver? driver, Func<CancellationToken, Task<string>> save, CancellationToken cancel)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        lifetime.CancelAfter(Longest ?? Timeout.InfiniteTimeSpan);
+        lifetime.CancelAfter(MaxFreezeTime ?? Timeout.InfiniteTimeSpan);
         try
         {
             return await RunBeforeHookAsync(driver, lifetime.Token) is { } error
@@ -80,7 +82,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         {
             throw new ResticException(
                 $"the backup of {Instance} was stopped because its writes were frozen for the maximum of "
-                    + $"{JobMessages.Time(Longest!.Value)}. The next backup reuses the data that is already saved"
+                    + $"{JobMessages.Time(MaxFreezeTime!.Value)}. The next backup reuses the data that is already saved"
             );
         }
         finally
@@ -122,7 +124,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     private async Task<string?> PauseProcessesAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         _ = InstanceId.TryParse(Instance, out var instance);
-        if (await driver.FreezeAsync(instance, Moment, cancel) is not { } pause)
+        if (await driver.FreezeAsync(instance, PauseLimit, cancel) is not { } pause)
         {
             return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when instances with automatic failover may be interrupted";
         }
@@ -145,7 +147,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     private async Task<string?> RunWithinPauseLimitAsync(Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        lifetime.CancelAfter(Moment);
+        lifetime.CancelAfter(PauseLimit);
         try
         {
             await work(lifetime.Token);
@@ -153,7 +155,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return $"the latest writes of {Instance} could not be copied within the pause limit of {JobMessages.Time(Moment)} ({SettingRule.PauseLimitMs.Key})";
+            return $"the latest writes of {Instance} could not be copied within the pause limit of {JobMessages.Time(PauseLimit)} ({SettingRule.PauseLimitMs.Key})";
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         if (!await CanRunHookAsync(assignment, HookNames.Freeze, cancel))
         {
             return (await driver.ListAsync(cancel)).Any(run => run.Instance.Parent == assignment.Instance && run.End is null)
-                ? new SaveHooks($"{assignment.Instance}", paths.Data, null) { Moment = pauseLimit }
+                ? new SaveHooks($"{assignment.Instance}", paths.Data, null) { PauseLimit = pauseLimit }
                 : null;
         }
 
@@ -55,8 +55,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
             {
                 After = thaw,
                 Note = _pendingThaws.FileOf(assignment.Instance),
-                Longest = MaxFreezeTime,
-                Moment = pauseLimit,
+                MaxFreezeTime = MaxFreezeTime,
+                PauseLimit = pauseLimit,
             };
         }
         catch (IOException failure)

@@ -23,6 +23,6 @@ internal static class MountedHome
 
     private static string Message(string home, string point) =>
         $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the component, unmount the disk, copy "
-            + $"its content into {point} if the instance needs it, and try again. A disk can be mounted at the top-level "
-            + "homes folder instead";
+        + $"its content into {point} if the instance needs it, and try again. A disk can be mounted at the top-level "
+        + "homes folder instead";
 }

@@ -79,7 +79,9 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
         {
             copy.Distrust();
             original.Distrust();
-            throw new SnapshotException("a local copy of the standby differs from the standby. Check the disk of the standby's node");
+            throw new SnapshotException(
+                "a local copy of the standby differs from the standby. Check the disk of the standby's node"
+            );
         }
     }
 

@@ -251,7 +251,7 @@ internal sealed class ProjectEngine(Engine engine)
         {
             Error =
                 $"The engine mounts the volume {mount.Volume} only while a container uses it, so the volume cannot be "
-                    + "copied after the project stops. Copy its data into a plain volume first.",
+                + "copied after the project stops. Copy its data into a plain volume first.",
         };
     }
 

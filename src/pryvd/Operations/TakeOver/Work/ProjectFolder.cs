@@ -101,14 +101,17 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
         );
         var own = spec.Parts.Count == 0 ? "" : $"/{SpecRules.PrivateFolders}/{part.Name}";
         var all = dataPaths.ToList();
-        return
-            all.Where(path =>
-                    (path == mount.Target || mount.Target.StartsWith(path + "/", StringComparison.Ordinal))
-                    && SpecRules.IsMount(path, all, part.Folders)
-                )
-                .MaxBy(path => path.Length)
-                is { } top
-            ? (part.Folders.TryGetValue(top, out var name) ? $"/{name}" : own + top) + mount.Target[top.Length..]
-            : null;
+        var top = all.Where(path =>
+                (path == mount.Target || mount.Target.StartsWith(path + "/", StringComparison.Ordinal))
+                && SpecRules.IsMount(path, all, part.Folders)
+            )
+            .MaxBy(path => path.Length);
+        if (top is null)
+        {
+            return null;
+        }
+
+        var folder = part.Folders.TryGetValue(top, out var name) ? $"/{name}" : own + top;
+        return folder + mount.Target[top.Length..];
     }
 }
