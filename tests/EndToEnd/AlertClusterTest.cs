@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using EndToEnd.Harness;
 using Grpc.Core;
 using Pryv.V1;
@@ -87,6 +88,54 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
         Output.WriteLine($"{_clock.Elapsed.TotalSeconds:F0} s: {what}");
     }
 
+    /// <summary>Gives each alert a receiver of its own, so that its messages do not wait for those of the others.</summary>
+    protected Task AddReceiversAsync(IEnumerable<ExpectedAlert> alerts) =>
+        RunAsync(["var", "set", .. alerts.Select(alert => Receiver(alert.Receiver, alert.Filter))]);
+
+    /// <summary>Waits until the status shows an alert, and until its receiver has been told.</summary>
+    protected async Task SeeSentAsync(ExpectedAlert expected)
+    {
+        var alert = await AlertAsync(expected.Code, expected.Subject);
+        await WaitAsync($"{expected.Code} is sent: {alert.Text}", async () =>
+            await FindAsync(expected.Code, expected.Subject) is { } now
+            && MessagesTo(expected.Receiver).Contains(now.Effect, StringComparison.Ordinal)
+        );
+    }
+
+    /// <summary>Waits until an alert has left the status, and until its receiver has been told.</summary>
+    protected async Task SeeResolvedAsync(ExpectedAlert expected)
+    {
+        await EndsAsync(expected.Code, expected.Subject);
+        var resolved = $@"RESOLVED\n(- .*\n)*- (.* of )?(job )?{Regex.Escape(expected.Name)}, after ";
+        await WaitAsync($"the end of {expected.Code} is sent", () =>
+            Task.FromResult(Regex.IsMatch(MessagesTo(expected.Receiver), resolved))
+        );
+    }
+
+    /// <summary>Follows all alerts at the same time. A failure of one does not hide the results of the others.</summary>
+    protected async Task FollowAsync(params ExpectedAlert[] alerts)
+    {
+        await AddReceiversAsync(alerts);
+        await Task.WhenAll(
+            alerts.Select(async alert =>
+            {
+                try
+                {
+                    await alert.Cause();
+                    await SeeSentAsync(alert);
+                    await alert.Fix();
+                    await SeeResolvedAsync(alert);
+                }
+                catch (Exception failure)
+                {
+                    Output.WriteLine($"{alert.Code}: {failure.Message}\n{MessagesTo(alert.Receiver)}");
+                    Output.WriteLine((await Nodes[0].Cli("alert", "list", "--all")).Out);
+                    throw;
+                }
+            })
+        );
+    }
+
     private string FileOf(string receiver) => Nodes[0].PathOf($"messages-{receiver}");
 
     private async Task<Need?> FindAsync(string code, string? subject)
@@ -94,5 +143,22 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
         var status = await Nodes[0]
             .Cluster.GetStatusAsync(new StatusRequest { AllAlerts = true }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         return status.Needs.FirstOrDefault(alert => alert.Code == code && (subject is null || alert.Subject == subject));
+    }
+
+    /// <summary>An alert that a test causes and fixes.</summary>
+    protected sealed record ExpectedAlert(string Code, string Kind, string Subject)
+    {
+        public Func<Task> Cause { get; init; } = () => Task.CompletedTask;
+
+        public Func<Task> Fix { get; init; } = () => Task.CompletedTask;
+
+        public string Name => Subject.Split('/', 2)[1];
+
+        public string Receiver => Code.Replace('_', '-');
+
+        public string Filter =>
+            Subject.Split('/') is ["instance" or "component", var component, ..]
+                ? $", \"kinds\": [\"{Kind}\"], \"components\": [\"{component}\"]"
+                : $", \"kinds\": [\"{Kind}\"]";
     }
 }

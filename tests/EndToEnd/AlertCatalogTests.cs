@@ -1,0 +1,105 @@
+using EndToEnd.Components;
+using EndToEnd.Dashboard;
+using EndToEnd.Faults.Lab;
+using EndToEnd.Harness;
+using Pryv.V1;
+using Xunit.Abstractions;
+
+namespace EndToEnd;
+
+/// <summary>
+/// V7: real faults raise alerts, which appear in the status and at a receiver, and end when the fault is fixed. An alert is sent
+/// only after a minute, so each test has many faults at the same time.
+/// </summary>
+[Trait("Length", "Long")]
+public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTest(output)
+{
+    private const string Idle = "command: [sleep, infinity]";
+
+    [LabFact(LabClock.Library, "mkfs.ext4")]
+    public async Task V7_alerts_about_machines_are_sent_and_resolved()
+    {
+        var (clock, disk) = (Own(new LabClock()), Own(new LabDisk(1_024)));
+        var (first, second) = (Nodes.Add(), Nodes.Add(habitat: clock.Habitat with { Disk = disk.Mount }));
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(DashboardSite.OperatorFlags(second, DashboardSite.FreePort())));
+        var token = await Nodes.InitAsync();
+        await RunAsync(["var", "set", .. PatientSettings]);
+        (await second.JoinAsync(first, token)).Ok();
+        await StartComponentsAsync(Component("db", $"{Idle}\nconstraints: [{{ tag: node, is: n1 }}]"));
+        var roll = await first.CliJson("node", "roll", "--run", "true", "--approve", "--detach");
+        var job = $"{roll.Ok().Json.GetProperty("job").GetInt64()}";
+
+        await FollowAsync(
+            new("clock_wrong", "machine", "node/n2")
+            {
+                Cause = () => Task.Run(() => clock.Set(TimeSpan.FromHours(1))),
+                Fix = () => Task.Run(() => clock.Set(TimeSpan.Zero)),
+            },
+            new("disk_problem", "disk", "node/n2")
+            {
+                Cause = () => Task.Run(() => disk.LeaveMegabytes(80)),
+                Fix = () => Task.Run(disk.FreeSpace),
+            },
+            new("job_waiting", "job", $"job/{job}") { Fix = () => RunAsync("job", "cancel", job) },
+            new("no_second_copy", "standby", "cluster/standbys") { Fix = () => RunAsync("var", "set", "pryvd.standby=0s") },
+            new("single_voter", "cluster", "cluster/voters")
+            {
+                Fix = async () => (await (await Nodes.StartAsync()).JoinAsync(first, await TestCluster.TokenAsync(first))).Ok(),
+            },
+            new("dashboard_certificate_expiring", "certificate", "node/n2")
+            {
+                Fix = async () =>
+                {
+                    // The restart would interrupt the other alerts of this node.
+                    await Task.WhenAll(EndsAsync("clock_wrong"), EndsAsync("disk_problem"), EndsAsync("single_voter"));
+                    await second.TerminateAsync();
+                    await second.StartAsync(DashboardSite.OperatorFlags(second, DashboardSite.FreePort(), validDays: 90));
+                },
+            }
+        );
+    }
+
+    [LabFact("rsync", "restic")]
+    public async Task V7_alerts_about_a_dead_node_are_sent_and_resolved()
+    {
+        await Nodes.FormThreeAsync();
+        await RunAsync(["var", "set", .. PatientSettings]);
+        await RunAsync("node", "tag", "n3", "duty.logs=yes");
+        (await Nodes[2].Cli("backup", "setup", $"n3:{Nodes[2].PathOf("backups")}", "--schedule", "0 3 1 1 *")).Ok();
+        await RunAsync("node", "cordon", "n1");
+        await RunAsync("node", "cordon", "n2");
+        await StartComponentsAsync(Component("waiting", Idle), Component("store", Idle), Component("db", Idle));
+        await RunAsync("node", "restore", "n2");
+        await StartComponentsAsync(
+            Component("store", $"{Idle}\nreplicas: 2\nhooks: {{ follow: ['true'], promote: ['true'] }}"),
+            Component("db", $"{Idle}\nhome: standby\nstandby: 10s")
+        );
+        await AlertTests.HomeWithStandbyAsync(Nodes);
+        await WaitAsync("store has a follower", async () =>
+        {
+            var store = (await Nodes[0].Components.GetComponentAsync(new GetComponentRequest { Name = "store" })).Component;
+            return store.Instances.Any(instance => instance is { Role: "follower", State: "healthy" });
+        });
+        await RunAsync("var", "set", "pryvd.standby.after=30s");
+        ExpectedAlert[] alerts =
+        [
+            new("node_dead_with_instances", "node", "node/n3"),
+            new("no_spare_voter", "cluster", "cluster/voters"),
+            new("backup_node_down", "backup", "cluster/repository"),
+            new("log_collection_failed", "machine", "cluster/logs"),
+            new("replica_promoted", "standby", "instance/store/0"),
+            new("replica_missing", "standby", "instance/store/0"),
+            new("writes_lost", "standby", "instance/db/0"),
+        ];
+        await AddReceiversAsync(alerts);
+
+        NodeProcesses.KillAll(Nodes[2]);
+        await Task.WhenAll(alerts.Select(SeeSentAsync));
+        Output.WriteLine(await RunAsync("status"));
+        await Nodes[2].StartAsync();
+        await RunAsync("alert", "acknowledge", "replica_promoted", "writes_lost");
+        await Task.WhenAll(alerts.Select(SeeResolvedAsync));
+    }
+
+    private static string Component(string name, string keys) => $"component: {name}\nupdate: {{ healthy_for: 0s }}\n{keys}";
+}
