@@ -4,7 +4,7 @@
                                            the program then resumes from the last number after a restart
   writing_programs.py check KIND FOLDER    opens a copy; exits with code 1 if the copy is corrupt or lacks a write that it records as acknowledged
 """
-import contextlib, glob, os, random, shutil, socket, sqlite3, subprocess, sys, tempfile, time
+import contextlib, glob, mmap, os, random, re, shutil, socket, sqlite3, subprocess, sys, tempfile, time
 
 
 class Sqlite:
@@ -52,6 +52,27 @@ class Lmdb:
     def numbers(self):
         with self.database.begin() as look:
             return {int(key) for key, value in look.cursor() if len(value) == 3000}
+
+
+class Mapped:
+    """Sets one byte for each number through a memory mapping that is never flushed, so that the file's times rarely change."""
+
+    SIZE, STRIDE = 8 << 20, 4099
+
+    def __init__(self, folder):
+        file = os.open(f"{folder}/mapped", os.O_RDWR | os.O_CREAT)
+        if not os.fstat(file).st_size:
+            os.write(file, b"." * self.SIZE)
+        self.memory = mmap.mmap(file, self.SIZE)
+
+    def begin(self):
+        pass
+
+    def put(self, n):
+        self.memory[n * self.STRIDE % self.SIZE] = ord("x")
+
+    def numbers(self):
+        return {found.start() * pow(self.STRIDE, -1, self.SIZE) % self.SIZE for found in re.finditer(b"x", self.memory)}
 
 
 class Git:
@@ -191,7 +212,10 @@ class Mariadb(Sql):
         return subprocess.run(["mariadb", "--no-defaults", "-S", f"{self.place}/s", "-u", "root", "-NBe", words, "test"], check=True, capture_output=True, text=True).stdout.split()
 
 
-KINDS = {"sqlite-delete": SqliteDelete, "sqlite-wal": SqliteWal, "lmdb": Lmdb, "git": Git, "redis": Redis, "postgres": Postgres, "mariadb": Mariadb}
+KINDS = {
+    "sqlite-delete": SqliteDelete, "sqlite-wal": SqliteWal, "lmdb": Lmdb, "mapped": Mapped,
+    "git": Git, "redis": Redis, "postgres": Postgres, "mariadb": Mariadb,
+}
 
 
 def write(kind, folder, told=os.devnull):
