@@ -51,6 +51,7 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
     public async Task G6_noise_half_open_connections_and_other_protocols_at_the_peer_port_disturb_nothing()
     {
         await Nodes.FormThreeAsync();
+        await Nodes.RaiseElectionTimeoutAsync();
         var leader = await Nodes.LeaderAsync();
         var term = (await leader.StatusAsync()).Term;
         var before = await Nodes.SameDigestAsync();

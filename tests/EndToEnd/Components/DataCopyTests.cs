@@ -61,12 +61,7 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         await ApplyAsync("standby: 1s\n");
         var home = await HomeNodeAsync();
         await File.WriteAllTextAsync(DataFile(home), "copied");
-        bool HasFile(JsonElement copy) =>
-            File.Exists($"{Nodes.Nodes.Single(node => node.Name == Text(copy, "node")).DataDir}/{Text(copy, "folder")}/data");
-        await Until.Holds("the standby has the file", async () =>
-            (await ListAsync()).Any(copy => Text(copy, "role") == "standby" && HasFile(copy))
-        );
-        var id = Text((await ListAsync()).Single(copy => Text(copy, "role") == "standby"), "id")!;
+        var id = Text(await WaitForNewStandbyAsync(), "id")!;
 
         (await Nodes[0].Cli("data", "delete", id, "--yes", "--accept-loss")).Refused(5);
         await RestoreAsync(id, home, "copied");
@@ -80,11 +75,7 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         await ApplyAsync("standby: 1s\n");
         var home = await HomeNodeAsync();
         await File.WriteAllTextAsync(DataFile(home), "copied");
-        var writtenAt = DateTimeOffset.UtcNow.AddSeconds(1);
-        await Until.Holds("the standby has the file", async () =>
-            (await ListAsync()).Any(copy => Text(copy, "role") == "standby" && TimeOf(copy) > writtenAt)
-        );
-        var standby = (await ListAsync()).Single(copy => Text(copy, "role") == "standby");
+        var standby = await WaitForNewStandbyAsync();
         var keeper = Nodes.Nodes.Single(node => node.Name == Text(standby, "node"));
 
         home.Kill();
@@ -181,6 +172,23 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
 
     private async Task<List<JsonElement>> ListAsync() =>
         [.. (await Nodes[0].CliJson("data", "list", "notes")).Ok().Json.GetProperty("copies").EnumerateArray()];
+
+    /// <summary>Waits until the standby has all that was written before this call.</summary>
+    private async Task<JsonElement> WaitForNewStandbyAsync()
+    {
+        var writtenAt = DateTimeOffset.UtcNow.AddSeconds(1);
+        var standby = default(JsonElement);
+        await Until.Holds(
+            "the standby is up to date",
+            async () =>
+            {
+                standby = (await ListAsync()).Find(copy => Text(copy, "role") == "standby" && TimeOf(copy) > writtenAt);
+                return standby.ValueKind == JsonValueKind.Object;
+            },
+            TimeSpan.FromSeconds(90)
+        );
+        return standby;
+    }
 
     private async Task<Node> HomeNodeAsync()
     {

@@ -24,6 +24,9 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.FormThreeAsync();
         await PrepareAsync();
         (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=10000")).Ok();
+
+        // Every new leader waits for a whole dead timeout, so repeated elections would postpone the failover.
+        await Nodes.RaiseElectionTimeoutAsync();
         var database = new Postgres();
         (await Nodes[0].Cli("component", "apply", Example(database.Example), "--yes", "--detach")).Ok();
         await WaitUntilHealthyAsync(database);

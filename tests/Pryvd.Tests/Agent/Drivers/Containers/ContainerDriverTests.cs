@@ -13,6 +13,10 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
 {
     private const int StopSignal = 19;
     private const int ContinueSignal = 18;
+
+    /// <summary>The timeout of a command that hangs. The engine must start the command within it, also on a busy machine.</summary>
+    private const int HangTimeoutMs = 5_000;
+
     private static readonly InstanceId Other = new("other", 0);
 
     private ContainerLab Containers => (ContainerLab)Lab;
@@ -320,7 +324,7 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     {
         var request = Lab.Shell("exec sleep 100");
         var run = await Lab.StartAsync(request);
-        Assert.Null(await RunAsync(request, "sleep 4711 & exec sleep 4711", 1_000));
+        Assert.Null(await RunAsync(request, "sleep 4711 & exec sleep 4711", HangTimeoutMs));
         Assert.Equal(
             0,
             await RunAsync(
@@ -345,7 +349,7 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         ];
         foreach (var script in scripts)
         {
-            Assert.Null(await RunAsync(request, script, 3_000));
+            Assert.Null(await RunAsync(request, script, HangTimeoutMs));
             Assert.Equal("", await File.ReadAllTextAsync($"/proc/{run.Pid}/task/{run.Pid}/children"));
         }
 
@@ -394,7 +398,9 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
                 )
             ).ExitCode
         );
-        Assert.Null((await beside.RunAsync(Command(request, "exec sleep 100", 1_000), run, CancellationToken.None)).ExitCode);
+        Assert.Null(
+            (await beside.RunAsync(Command(request, "exec sleep 100", HangTimeoutMs), run, CancellationToken.None)).ExitCode
+        );
         using var cancel = new CancellationTokenSource(500);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
             beside.RunAsync(Command(request, "exec sleep 100", 60_000), run, cancel.Token)

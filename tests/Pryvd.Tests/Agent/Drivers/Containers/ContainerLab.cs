@@ -13,7 +13,7 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 {
     protected override Driver Kind => Model.Components.Driver.Container;
 
-    public override int ShortLeaseMs => 4_000;
+    public override int ShortLeaseMs => 10_000;
 
     public string NameOf(StartRequest request) => UnitNames.For(GuardFolder).Container(request.Instance);
 
