@@ -117,7 +117,7 @@ internal static class DataProtectionAlerts
         where state.Running.StatusOf(assignment) is { } status && HasLasted(state, status.SinceMs, PlacementGrace, nowMs)
         let reason = standbyNode is { IsRemoved: false }
             ? $"{standbyNode.Name}, which stores the standby, is dead"
-            : "no other node can store one"
+            : "no other node can store a standby"
         select new Notice(
             AlertCode.StandbyMissing,
             $"instance/{assignment.Instance}",

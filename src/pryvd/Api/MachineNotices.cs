@@ -39,8 +39,9 @@ internal static class MachineNotices
                 .Select(project => new Notice(
                     AlertCode.ComposeProjectRestarted,
                     $"node/{node.Name}",
-                    $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it: it serves old data, and writes to it do not reach the cluster. "
-                        + $"Stop it with '{project.Command}' on that node, then find the unit, cron line or person that started it."
+                    $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it. "
+                        + "The project serves old data, and writes to it do not reach the cluster. Stop it with "
+                        + $"'{project.Command}' on that node. Then find the unit, cron line or person that started it."
                 ))
         );
 
@@ -50,7 +51,9 @@ internal static class MachineNotices
             .Select(node => new Notice(
                 AlertCode.MachineCloned,
                 $"node/{node.Name}",
-                $"A copy of the machine of {node.Name} was started at {DiskCopies.CloneAddressOf(node)}. The copy was rejected and runs nothing, and {node.Name} is not affected; 'pryvd status' on the copy shows how to make it a new node."
+                $"A copy of the machine of {node.Name} was started at {DiskCopies.CloneAddressOf(node)}. The copy was "
+                    + $"rejected and runs nothing, and {node.Name} is not affected. 'pryvd status' on the copy shows how to "
+                    + "make it a new node."
             ));
 
     /// <summary>
@@ -176,8 +179,8 @@ internal static class MachineNotices
             NodeWarningKind.MountBlocksCleanup => new Notice(
                 AlertCode.MountBlocksCleanup,
                 $"node/{node}",
-                $"{node} cannot clean up an old copy of data while a file system is mounted at {warning.Subject}. Unmount it, and "
-                    + "remove it from /etc/fstab."
+                $"{node} cannot delete an old copy of instance data while a file system is mounted at "
+                    + $"{warning.Subject}. Unmount it, and remove it from /etc/fstab."
             ),
             NodeWarningKind.MoreOmitted => new Notice(
                 AlertCode.DataLeftBehind,
@@ -203,17 +206,19 @@ internal static class MachineNotices
             ? $"expired on {warning.Expires:yyyy-MM-dd}, so browsers reject the site"
             : $"expires on {warning.Expires:yyyy-MM-dd} and was not renewed; browsers will then reject the site";
         var text =
-            $"The HTTPS certificate of {warning.Subject} {state}. If examples/https renews it, 'pryvd logs certificates' shows why that failed. "
-            + "To use your own certificate, run 'pryvd var set --secret https.pem=@FILE'.";
+            $"The HTTPS certificate of {warning.Subject} {state}. If examples/https renews it, 'pryvd logs "
+            + "certificates' shows why the renewal failed. To use your own certificate, run 'pryvd var set --secret "
+            + "https.pem=@FILE'.";
         return new Notice(AlertCode.HttpsCertificateExpiring, $"host/{warning.Subject}", text) { IsOutage = hasExpired };
     }
 
     private static Notice DataLeftBehindAlert(string node, NodeWarning warning)
     {
-        var expiry = warning.ExpiresMs > 0 ? $"it is deleted on {warning.Expires:yyyy-MM-dd}" : "it stays until you delete it";
+        var expiry =
+            warning.ExpiresMs > 0 ? $"the data is deleted on {warning.Expires:yyyy-MM-dd}" : "the data stays until you delete it";
         var text =
-            $"{node} has data in homes/{warning.Subject} of an instance that now runs elsewhere without it. It may be the only copy of the last writes; {expiry}. "
-            + "'pryvd data list' shows all copies.";
+            $"{node} has data in homes/{warning.Subject} of an instance that now runs elsewhere without this data. The "
+            + $"folder may hold the only copy of the last writes; {expiry}. 'pryvd data list' shows all copies.";
         return new Notice(AlertCode.DataLeftBehind, $"node/{node}", text);
     }
 

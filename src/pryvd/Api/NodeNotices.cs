@@ -131,7 +131,9 @@ internal static class NodeNotices
             yield return ClusterNotice(
                 AlertCode.NoSpareVoter,
                 "voters",
-                $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} {(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more is lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
+                $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} "
+                    + $"{(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more voter is "
+                    + $"lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
             );
         }
 
@@ -161,7 +163,8 @@ internal static class NodeNotices
             yield return new Notice(
                 AlertCode.NoUpstream,
                 $"node/{reply.Node}",
-                "This observer has no upstream node, so its state is becoming stale. It keeps trying to connect to members and to observers closer to the leader."
+                "This observer has no upstream node, so its state is becoming stale. It keeps trying to connect to a "
+                    + "member, or to an observer that is closer to the leader."
             );
         }
     }

@@ -94,7 +94,7 @@ internal sealed class GuardLoop(
         var items = _items.ToArray();
         if (Sys.Poll(items, (nuint)items.Length, PollTimeoutMs) < 0 && Marshal.GetLastPInvokeError() != Sys.Interrupted)
         {
-            throw new GuardException($"The guard cannot wait for its processes: {Sys.LastError()}.");
+            throw new GuardException($"The guard process cannot wait for its child processes: {Sys.LastError()}.");
         }
 
         for (var i = 0; i < items.Length; i++)

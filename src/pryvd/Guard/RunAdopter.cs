@@ -42,7 +42,7 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         FindProcess(key, record);
         if (record.Run is { Pid: 0, Container: "" } && !IsStartingUnit(record))
         {
-            log.Log($"{key} was not started: the previous guard died first");
+            log.Log($"{key} was not started: the previous guard process exited before the start");
             file.Delete();
             return;
         }

@@ -168,7 +168,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     {
         var cause = request switch
         {
-            { Candidate: true } => "another Raft member was needed",
+            { Candidate: true } => "the cluster needed another Raft member",
             { DiskMs: > 0 } => "the node's disk is an older copy",
             _ => "the node's log was lost",
         };

@@ -75,7 +75,7 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
         );
         await members.DismissAsync(node.Id.Value, "decommissioned", cause, Self);
         session.Context.Logger.LogWarning(
-            "Node {Node} was retired: {Reason}. It can join again with a new token",
+            "Node {Node} was retired: {Reason}. The node can join again with a new token",
             node.Name,
             cause
         );

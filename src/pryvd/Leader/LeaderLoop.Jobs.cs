@@ -86,7 +86,8 @@ public sealed partial class LeaderLoop
         {
             _steps.Add(
                 Propose(
-                    $"{job.Subjects[0].Split('/', 2)[^1]} {(job.Kind == RestoreJob.Kind.Name ? "gets its data from before the update" : "has to leave its node")}",
+                    $"{job.Subjects[0].Split('/', 2)[^1]} "
+                        + $"{(job.Kind == RestoreJob.Kind.Name ? "is rolled back to its data from before the update" : "has to leave its node")}",
                     envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))
                 ),
                 0

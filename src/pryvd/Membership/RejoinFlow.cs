@@ -49,7 +49,7 @@ internal static class RejoinFlow
         using var channels = new PeerChannels(
             () => identity.Certificate,
             new PeerCertificates(identity.Authority, _ => false),
-            check => host.Logger.LogWarning("A peer was refused: {Reason}", check.Reason)
+            check => host.Logger.LogWarning("This node refused a peer: {Reason}", check.Reason)
         );
         var request = new RejoinRequest
         {

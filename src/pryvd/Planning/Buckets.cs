@@ -87,7 +87,7 @@ internal static class Buckets
             : new ClassifiedInstance(id, component, null, Bucket.Place, DescribeCount(component.Spec));
 
     private static string DescribeCount(ComponentSpec spec) =>
-        $"{spec.Name} wants {spec.Count}{(spec.IsReplicated ? $", each with {spec.Replicas} replicas" : "")}";
+        $"the instance count of {spec.Name} is {spec.Count}{(spec.IsReplicated ? $", each with {spec.Replicas} replicas" : "")}";
 
     private static ClassifiedInstance Surplus(PlanInput input, Component component, Assignment assignment, string reason)
     {
@@ -291,7 +291,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.WaitForHome,
-                $"its home {node.Name} is dead; {DescribeHomePolicy(input, assignment)}"
+                $"the instance's home node {node.Name} is dead; {DescribeHomePolicy(input, assignment)}"
             ),
             NodeState.Draining when component.Spec.Schedule is not null && assignment.Wanted => ScheduledRuns.Classify(
                 input,
@@ -328,7 +328,7 @@ internal static class Buckets
                 component,
                 assignment,
                 assignment.Wanted ? Bucket.Stop : Bucket.WaitForHome,
-                $"its home {node.Name} is being decommissioned, with its data"
+                $"the instance's home node {node.Name} is being decommissioned, with its data"
             ),
             _ when assignment.Wanted && assignment.SpecVersion == component.Version => new ClassifiedInstance(
                 assignment.Instance,
@@ -358,8 +358,9 @@ internal static class Buckets
             ({ } standbyNode, HomePolicy.Standby) =>
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
                     + $"down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
-            ({ } standbyNode, _) => "the 'home' setting makes the instance wait until the node is back. "
-                + $"'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
+            ({ } standbyNode, _) =>
+                "the 'home' setting makes the instance wait until the node is back. 'pryvd component failover "
+                    + $"{assignment.Instance}' starts the instance from its standby on node {input.NameOf(standbyNode)}",
             _ => "the 'home' setting makes the instance wait until the node is back",
         };
 

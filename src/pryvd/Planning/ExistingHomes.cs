@@ -106,9 +106,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         }
 
         var waits = standbyNode is null
-            ? $"the instance's home was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
-            : $"the instance's home is gone. Before it can fail over to its standby on {standbyNode.Node.Name}, it must "
-                + "be assigned to another node";
+            ? $"the instance's data folder was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
+            : "the node with the instance's data no longer exists. Before the instance can fail over to its standby on "
+                + $"{standbyNode.Node.Name}, it must be assigned to another node";
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
 

@@ -196,7 +196,7 @@ internal sealed class PlanBuilder
         var isReady = Input.Running.Assignments.ForComponent(owner).Any(Input.Running.IsServing);
         if (!isReady)
         {
-            Wait(item, $"{item.Reason}; it starts when {new InstanceId(owner, 0)} is healthy");
+            Wait(item, $"{item.Reason}; the instance starts when {new InstanceId(owner, 0)} is healthy");
         }
 
         return !isReady;
@@ -268,7 +268,8 @@ internal sealed class PlanBuilder
 
         Wait(
             item,
-            $"{item.Reason}; node {node.Name} cannot take it now: {obstacle ?? "no port is free in the cluster's port range"}",
+            $"{item.Reason}; node {node.Name} cannot accept the instance now: "
+                + $"{obstacle ?? "no port is free in the cluster's port range"}",
             !IsFreeingCapacity && !MayTake(slot, item)
         );
     }
@@ -282,7 +283,8 @@ internal sealed class PlanBuilder
                 home,
                 ports,
                 placement.IsWithoutData
-                    ? $"no node has its home, and it waits on node {home.Node.Name} for its standby or a backup"
+                    ? $"no node has the instance's data folder; the instance waits on node {home.Node.Name} until its "
+                        + "standby or a backup is restored"
                     : $"{ExistingHomes.DataOnNodeText} {home.Node.Name}, and it continues with that data"
             );
             return true;

@@ -44,7 +44,7 @@ public static class PlanExplainer
             best.OnNode == 0
                 ? "the node has no other instance of the component"
                 : $"the node has {best.OnNode} of the component's instances, and no node has fewer";
-        return $"node {best.Slot.Node.Name} fits best: {spread}, {Free(best.Slot)}";
+        return $"node {best.Slot.Node.Name} is the best candidate: {spread}, {Free(best.Slot)}";
     }
 
     private static NodeVerdict VerdictOf(PlanBuilder builder, ClassifiedInstance item, NodeSlot slot, NodeId? chosenNode)

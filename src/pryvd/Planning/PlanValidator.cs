@@ -18,7 +18,7 @@ public static class PlanValidator
         {
             if (!seen.Add(decision.Instance))
             {
-                errors.Add($"{decision.Instance} has two decisions in one plan");
+                errors.Add($"{decision.Instance} has two planned changes in one plan");
             }
 
             if (ValidateDecision(input, decision) is { } error)
@@ -98,16 +98,16 @@ public static class PlanValidator
             || component.Version != decision.ComponentVersion
         )
         {
-            return "the instance's component has changed since the decision";
+            return "the instance's component has changed since this change was planned";
         }
 
         if ((assignment?.Changed ?? Pryv.Consensus.LogIndex.Zero) != decision.AssignmentChanged)
         {
-            return "the instance's assignment has changed since the decision";
+            return "the instance's assignment has changed since this change was planned";
         }
 
         return decision.Reason.Length == 0
-            ? "the decision has no reason text"
+            ? "the planned change does not state a reason"
             : decision.Action switch
             {
                 DecisionAction.Place => ValidatePlace(input, decision, component, assignment),
@@ -159,7 +159,7 @@ public static class PlanValidator
             || !node.Has(Duty.Worker)
         )
         {
-            return "the instance's node is not ready, is cordoned, is not a worker, or has changed since the decision";
+            return "the instance's node is not ready, is cordoned, is not a worker, or has changed since this change was planned";
         }
 
         if (input.View.Find(node.Id) is null || input.View.SilenceOf(node.Id, input.Now) >= input.Timing.Dead)
@@ -243,7 +243,7 @@ public static class PlanValidator
 
         if (primary != decision.Primary)
         {
-            return "the instance's primary has changed since the decision";
+            return "the instance's primary has changed since this change was planned";
         }
 
         if (primary is not null && ValidateStopped(input, primary) is { } error)

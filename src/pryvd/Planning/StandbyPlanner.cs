@@ -47,7 +47,7 @@ internal static class StandbyPlanner
                 builder.AssignStandby(
                     item,
                     slot,
-                    $"{ChangeReason(input, item.Assignment)}; node {slot.Node.Name} fits best{DescribeDomain(builder, item.Assignment, slot)}"
+                    $"{ChangeReason(input, item.Assignment)}; node {slot.Node.Name} is the best candidate{DescribeDomain(builder, item.Assignment, slot)}"
                 );
             }
         }
@@ -84,7 +84,7 @@ internal static class StandbyPlanner
             builder.AssignStandby(
                 item,
                 previous,
-                $"the instance's home is unavailable, and only node {previous.Node.Name} has a complete standby"
+                $"the instance's data folder is unavailable, and only node {previous.Node.Name} has a complete standby"
             );
             return;
         }
@@ -98,7 +98,7 @@ internal static class StandbyPlanner
         var isWanted = Standbys.IntervalMs(builder.Input.State.Settings, assignment.Spec) > 0;
         if (assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot)
         {
-            return $"node {slot.Node.Name} stores its standby{DescribeDomain(builder, assignment, slot)}";
+            return $"node {slot.Node.Name} stores the instance's standby{DescribeDomain(builder, assignment, slot)}";
         }
 
         if (!isWanted)
@@ -195,6 +195,6 @@ internal static class StandbyPlanner
 
     private static string DescribeDomain(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
         DomainSortKey(builder, assignment, slot).IndexOf('a', StringComparison.Ordinal) is >= 0 and var at
-            ? $", in a different {assignment.Spec.Spread[at]} than its home"
+            ? $", in a different {assignment.Spec.Spread[at]} than the instance's node"
             : "";
 }

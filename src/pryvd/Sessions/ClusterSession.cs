@@ -26,7 +26,7 @@ public abstract class ClusterSession : IAsyncDisposable
         Channels = new PeerChannels(
             () => Identity.Certificate,
             Certificates,
-            check => context.Logger.LogWarning("A peer was refused: {Reason}", check.Reason)
+            check => context.Logger.LogWarning("This node refused a peer: {Reason}", check.Reason)
         );
         Forwarding = new ForwardLinks(Channels);
         StateMachine = new StoreStateMachine(

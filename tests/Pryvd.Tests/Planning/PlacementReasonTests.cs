@@ -24,7 +24,7 @@ public sealed class PlacementReasonTests
         var spec = TestSpec.Create("core", 1) with { Home = home };
         _world.PutComponent(spec);
         _world.Apply(Pryvd.Planning.Planner.Plan(_world.Input));
-        Assert.Contains("node n1 fits best", Why, StringComparison.Ordinal);
+        Assert.Contains("node n1 is the best candidate", Why, StringComparison.Ordinal);
         _world.Settle();
         Assert.Equal(why, Why);
 

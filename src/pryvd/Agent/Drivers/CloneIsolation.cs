@@ -43,8 +43,8 @@ internal sealed class CloneIsolation(AgentPaths paths)
         if (guardVersion < GuardFrames.WithIsolation)
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and cannot isolate clones. "
-                    + "Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
+                "The guard process of this node is older than its daemon and cannot isolate clones. Restart "
+                    + "pryvd-guard at a time when instances with automatic failover may be interrupted."
             );
         }
     }

@@ -110,7 +110,8 @@ internal sealed class GuardConnection : IAsyncDisposable
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             throw new DriverException(
-                $"The guard has not answered within {(CallTimeout + duration).TotalSeconds} s. Is its process stopped, or its disk hung?"
+                $"The guard process has not answered within {(CallTimeout + duration).TotalSeconds} s. Is its process "
+                    + "stopped, or its disk hung?"
             );
         }
     }
@@ -237,4 +238,4 @@ internal sealed class GuardConnection : IAsyncDisposable
 }
 
 /// <summary>The guard, or the connection to it, was lost.</summary>
-internal sealed class GuardLostException() : Exception("The connection to the guard was lost.");
+internal sealed class GuardLostException() : Exception("The connection to the guard process was lost.");

@@ -66,7 +66,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         )
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard at a time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll --reboot'."
+                "The guard process of this node is older than its daemon and does not support instances that consist "
+                    + "of several parts, instances with capabilities, or containers with custom settings. Restart "
+                    + "pryvd-guard at a time when instances with automatic failover may be interrupted, or reboot the node: "
+                    + "'pryvd node roll --reboot'."
             );
         }
 
@@ -76,7 +79,9 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         )
         {
             throw new DriverException(
-                $"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard at a time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll --reboot'."
+                $"The guard process of this node is older than its daemon and {unsupported}. Restart pryvd-guard at a "
+                    + "time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll "
+                    + "--reboot'."
             );
         }
 
@@ -193,7 +198,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (connection.Version < GuardFrames.WithContainers && command.Inside is not null)
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
+                "The guard process of this node is older than its daemon and cannot run commands in containers. "
+                    + "Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
             );
         }
 
@@ -208,7 +214,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (connection.Version < GuardFrames.WithInput && command.Input is not null)
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
+                "The guard process of this node is older than its daemon and cannot run commands that read standard "
+                    + "input. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
             );
         }
 
@@ -250,7 +257,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException("The connection to the guard was lost, which ended the command.", e);
+            throw new DriverException("The connection to the guard process was lost, which ended the command.", e);
         }
     }
 
@@ -299,7 +306,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException("The connection to the guard was lost, and the frozen processes have resumed.", e);
+            throw new DriverException("The connection to the guard process was lost, and the frozen processes have resumed.", e);
         }
     }
 
@@ -429,7 +436,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         catch (GuardLostException e)
         {
             throw new DriverException(
-                $"The connection to the guard was lost twice during one call; see {_folder.LogPath} for the cause.",
+                $"The connection to the guard process was lost twice during one call; see {_folder.LogPath} for the cause.",
                 e
             );
         }
@@ -550,12 +557,13 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             await _launcher.StartAsync(ct);
             return await GuardConnection.TryOpenAsync(_folder.Address(), ct)
                 ?? throw new DriverException(
-                    $"The guard was started but cannot be reached at {_folder.Address()}; see {_folder.LogPath} for the cause."
+                    $"The guard process was started but cannot be reached at {_folder.Address()}; see {_folder.LogPath} "
+                        + "for the cause."
                 );
         }
         catch (ArgumentException e)
         {
-            throw new DriverException($"The guard's socket {_folder.Address()} cannot be used: {e.Message}", e);
+            throw new DriverException($"The socket {_folder.Address()} of the guard process cannot be used: {e.Message}", e);
         }
     }
 }

@@ -54,7 +54,7 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         var ends = new int[2];
         if (Sys.Pipe(ends, Sys.CloseOnExec) != 0)
         {
-            throw new DriverException($"The guard could not be started: {Sys.LastError()}.");
+            throw new DriverException($"The guard process could not be started: {Sys.LastError()}.");
         }
 
         try
@@ -76,7 +76,7 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         if (_setsid.FirstOrDefault(File.Exists) is not { } setsid)
         {
             throw new DriverException(
-                "The guard could not be started: setsid is not installed on this machine. Install util-linux."
+                "The guard process could not be started: setsid is not installed on this machine. Install util-linux."
             );
         }
 
@@ -99,7 +99,7 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         );
         if (action.Spawn(setsid, arguments, environment, out var pid) is var error && error != 0)
         {
-            throw new DriverException($"The guard could not be started: {Marshal.GetPInvokeErrorMessage(error)}.");
+            throw new DriverException($"The guard process could not be started: {Marshal.GetPInvokeErrorMessage(error)}.");
         }
 
         using var process = ProcessHandle.Open(pid);
@@ -114,7 +114,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
             throw new DriverException(
                 output.Length > 0
                     ? output
-                    : $"The guard did not start within {StartTimeoutMs / 1000} s; see {Path.Combine(dataDir, "guard", "guard.log")} for the cause."
+                    : $"The guard process did not start within {StartTimeoutMs / 1000} s; see "
+                        + $"{Path.Combine(dataDir, "guard", "guard.log")} for the cause."
             );
         }
     }

@@ -85,7 +85,11 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Warn(folder, $"The tag plugin folder {folder} cannot be read: {failure.Message} Their last results stay in effect.");
+            Warn(
+                folder,
+                $"The tag plugin folder {folder} cannot be read: {failure.Message} The last results of the plugins stay in "
+                    + "effect."
+            );
             return [.. _results.Keys];
         }
     }

@@ -98,7 +98,8 @@ internal sealed class NetworkTools(IDriver driver, string folder)
             {
                 Input = input,
             };
-            var exit = await driver.RunAsync(request, cancel) ?? throw new DriverException("Restart pryvd-guard: it is too old.");
+            var exit = await driver.RunAsync(request, cancel)
+                ?? throw new DriverException("Restart pryvd-guard: the running guard process is too old.");
             return exit.ExitCode;
         }
         finally

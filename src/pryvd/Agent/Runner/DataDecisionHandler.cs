@@ -29,7 +29,7 @@ internal static class DataDecisionHandler
             .ToDictionary(assignment => assignment.Instance);
         if (!InstanceId.TryParse(request.Instance, out var instance) || !here.TryGetValue(instance, out var assignment))
         {
-            throw Errors.NotFound($"The home of {request.Instance} is not on node {context.Self.Name}; try again.");
+            throw Errors.NotFound($"The data folder of {request.Instance} is not on node {context.Self.Name}; try again.");
         }
 
         try

@@ -68,9 +68,10 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         Require(
             !Directory.Exists(PreviousHomes),
             FileSystem.KindOf(paths.Homes) == FileSystemKind.Btrfs
-                ? $"The homes are on Btrfs, but their previous copy remains. Delete {PreviousHomes}."
-                : $"An earlier attempt was interrupted, and the homes are in {PreviousHomes}. Remove the line for "
-                    + $"{paths.Homes} from {Fstab} if there is one, run 'mv -T {PreviousHomes} {paths.Homes}', and try again."
+                ? $"The instances' data folders are on Btrfs, but their previous copy remains. Delete {PreviousHomes}."
+                : $"An earlier attempt was interrupted, and the instances' data folders are in {PreviousHomes}. Remove "
+                    + $"the line for {paths.Homes} from {Fstab} if there is one, run 'mv -T {PreviousHomes} {paths.Homes}', "
+                    + "and try again."
         );
         DurableFile.CreateFolder(paths.Homes);
         Require(FileSystem.KindOf(paths.Homes) != FileSystemKind.Btrfs, $"{paths.Homes} is already on Btrfs.");
@@ -84,8 +85,8 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         );
         Require(
             !Path.Exists(NewMount) && (device is not null || !Path.Exists(Storage)),
-            $"An earlier attempt has left {NewMount} or {paths.Homes}.img behind. The homes were not changed. Unmount "
-                + "and delete the leftovers, and try again."
+            $"An earlier attempt has left {NewMount} or {paths.Homes}.img behind. The instances' data folders were not "
+                + "changed. Unmount and delete the leftovers, and try again."
         );
         RequireUnused();
         CheckStorage();

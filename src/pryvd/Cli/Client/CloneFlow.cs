@@ -27,11 +27,13 @@ internal sealed class CloneFlow(Call call, bool yes)
         plan.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
         if (request.NoIsolation)
         {
-            Report.Note(call.Terminal, $"{plan.Name} is not isolated: it {Danger}.");
+            Report.Note(call.Terminal, $"{plan.Name} is not isolated: the clone {Danger}.");
         }
         else if (plan.IsolationObstacle.Length > 0)
         {
-            var warning = $"A clone of {request.Component} cannot be isolated: {plan.IsolationObstacle}. It {Danger}.";
+            var warning =
+                $"A clone of {request.Component} cannot be isolated: {plan.IsolationObstacle}. Without isolation, the clone "
+                + $"{Danger}.";
             if (yes || !call.Terminal.CanPrompt)
             {
                 throw new CliException(ExitCode.Conflict, warning, "add --no-isolation to run it anyway");

@@ -145,7 +145,7 @@ internal static class Failure
 
     private static string StartHint(string socket) =>
         IsService(socket)
-            ? "start it with 'systemctl start pryvd'"
+            ? "start the daemon with 'systemctl start pryvd'"
             : "start the daemon again with the same command as before ('pryvd run', 'pryvd dev')";
 
     private static bool IsService(string socket) =>

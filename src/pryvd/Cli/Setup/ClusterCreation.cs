@@ -157,7 +157,9 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
 
             if (deadline.IsExpired)
             {
-                throw CliException.Failed($"Fewer than {wanted} nodes vote; 'pryvd status' on {first.Machine.Host} shows why.");
+                throw CliException.Failed(
+                    $"The cluster has fewer than {wanted} voters; 'pryvd status' on {first.Machine.Host} shows why."
+                );
             }
 
             await Task.Delay(PollInterval, call.Stop);

@@ -47,7 +47,7 @@ internal static class ComponentFailover
                 call,
                 reply,
                 call.Value(detach),
-                $"fails {Visible.Sanitize(name)} over to its standby"
+                $"starts a failover of {Visible.Sanitize(name)} to its standby"
             );
         });
     }

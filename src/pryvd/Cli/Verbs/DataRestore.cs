@@ -69,7 +69,12 @@ internal static class DataRestore
                 Cause = options.Cause,
             };
             var started = await call.Write(failover, callOptions => call.Daemon.Jobs.MoveInstanceAsync(failover, callOptions));
-            return await JobStart.FollowAsync(call, started, options.Detach, $"fails {copy.Instance} over to its standby");
+            return await JobStart.FollowAsync(
+                call,
+                started,
+                options.Detach,
+                $"starts a failover of {copy.Instance} to its standby"
+            );
         }
 
         // A restore job needs the marker file that identifies a folder as an instance's data. A folder without that file is

@@ -87,7 +87,7 @@ internal static class Namespaces
     {
         if (result < 0)
         {
-            throw new GuardException($"The clone cannot be isolated: the guard could not {action}: {Sys.LastError()}.");
+            throw new GuardException($"The clone cannot be isolated: the guard process could not {action}: {Sys.LastError()}.");
         }
     }
 

@@ -40,7 +40,7 @@ internal static class PrivateMounts
             throw new InvalidOperationException("The thread has no mount namespace of its own.");
         }
 
-        Namespaces.Require(Mount(null, "/", null, Slave | Recursive, null), "detach its mounts from the machine");
+        Namespaces.Require(Mount(null, "/", null, Slave | Recursive, null), "detach the clone's mounts from the machine");
 
         // Open the folders that must stay visible before other mounts hide them. They include pryvd's program folder, because the
         // .NET runtime loads code from it on demand.

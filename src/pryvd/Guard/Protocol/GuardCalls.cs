@@ -46,7 +46,7 @@ internal sealed class GuardCalls(
                 Id = request.Id,
                 Refusal = new GuardRefusal
                 {
-                    Message = $"Internal error in the guard (see guard.log for details): {failure.Message}",
+                    Message = $"Internal error in the guard process (see guard.log for details): {failure.Message}",
                 },
             };
         }
@@ -138,7 +138,8 @@ internal sealed class GuardCalls(
                 };
             default:
                 throw new GuardException(
-                    $"The guard (release {release}) does not support this request. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
+                    $"The guard process (release {release}) does not support this request. Restart pryvd-guard at a "
+                        + "time when instances with automatic failover may be interrupted."
                 );
         }
     }

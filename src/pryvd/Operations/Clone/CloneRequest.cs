@@ -50,7 +50,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         var next = files.FirstOrDefault(spec => spec.Name == component.Name);
         if (files.Count > 0 && next is null)
         {
-            throw Errors.Invalid($"The files do not contain the component {name}.");
+            throw Errors.Invalid($"The files do not define the component {name}.");
         }
 
         // Use the spec assigned to the instance. During an update, the data may still belong to the component's previous version.
@@ -71,8 +71,8 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         if (Current.KeepsData && (Current.Parts.Count > 0) != (Next.Parts.Count > 0))
         {
             throw Errors.Conflict(
-                $"The new version of {Current.Name} would not find its data, because a component with parts uses different "
-                    + "folders."
+                $"The new version of {Current.Name} would not find its data, because a component that consists of "
+                    + "several parts uses a different folder layout."
             );
         }
 

@@ -130,12 +130,12 @@ public static class DrainJob
     {
         if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose home is unavailable; waits until the "
-                + $"home node is back or 'pryvd component failover {assignment.Instance}' has run";
+            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose own node is unavailable; waiting "
+                + $"until that node is back or 'pryvd component failover {assignment.Instance}' has run";
         }
 
-        return $"waits until another node has a complete standby of {assignment.Instance}; "
-            + $"'pryvd component show {assignment.Instance.Component}' shows its progress";
+        return $"waiting until another node has a complete standby of {assignment.Instance}; 'pryvd component show "
+            + $"{assignment.Instance.Component}' shows its progress";
     }
 
     private static StepResult Restore(Job job, StepInput input) =>

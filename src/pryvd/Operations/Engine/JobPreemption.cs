@@ -63,6 +63,6 @@ public static class JobPreemption
     private static string Interrupted(ClusterState state, Job job, Assignment assignment)
     {
         var node = state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
-        return $"Node {node}, which hosts {assignment.Instance}, went down during the step {job.Step}.";
+        return $"Node {node}, which hosts {assignment.Instance}, went down during the job step {job.Step}.";
     }
 }

@@ -129,7 +129,8 @@ public static class RestoreJob
                 {
                     return input.Waited > UnresponsiveTimeout
                         ? StepResult.RollBack(
-                            $"the node with the standby of {assignment.Instance} does not answer, and may have {NameOf(job)}"
+                            $"the node with the standby of {assignment.Instance} does not answer; that node may store "
+                                + $"{NameOf(job)}"
                         )
                         : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
                 }

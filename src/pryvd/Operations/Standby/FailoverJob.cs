@@ -94,7 +94,9 @@ public static class FailoverJob
 
         if (IsHomeAvailable(state, assignment))
         {
-            return $"{assignment.Instance} has its data on node {home!.Name}, which is reachable, so a failover would needlessly lose its latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it with all its data";
+            return $"{assignment.Instance} has its data on node {home!.Name}, which is reachable. A failover would needlessly "
+                + $"lose the latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it "
+                + "with all its data";
         }
 
         if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
@@ -139,7 +141,7 @@ public static class FailoverJob
         if (isReplaced && job.Get(ByItself))
         {
             return Fail(
-                $"the standby of {instance} is outdated: the instance's data was replaced after the standby was last refreshed"
+                $"the standby of {instance} is outdated: the instance's data was replaced after the standby was last synced"
             );
         }
 
@@ -207,7 +209,7 @@ public static class FailoverJob
                     input.Decide(
                         assignment,
                         JobDecision.Stop,
-                        $"job {job.Id} fails it over to its standby on node {standbyNode.Name}"
+                        $"job {job.Id} starts the instance from its standby on node {standbyNode.Name}"
                     ),
                 ],
             };
@@ -215,7 +217,7 @@ public static class FailoverJob
 
         if (!input.IsFenced(assignment) && !input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {assignment.Instance} has definitely stopped on {job.Get(Job.From)}");
+            return StepResult.Wait($"waiting until {assignment.Instance} is known to have stopped on {job.Get(Job.From)}");
         }
 
         if (job.Work is not { } work)
@@ -303,7 +305,8 @@ public static class FailoverJob
 
         var status = input.State.Running.StatusOf(assignment);
         var oldDataText =
-            $"{LostWrites(job)}. What {job.Get(Job.From)} has is kept when that node comes back, in homes/{instance}.moved-{job.Id}";
+            $"{LostWrites(job)}. When node {job.Get(Job.From)} comes back, its old data is kept in "
+            + $"homes/{instance}.moved-{job.Id}";
         if (!assignment.Wanted)
         {
             return StepResult.Done($"{instance} is on {job.Get(To)} {DescribeData(job)}, and is stopped. {oldDataText}");
@@ -316,7 +319,8 @@ public static class FailoverJob
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
             ? Fail(
-                $"{instance} is on {job.Get(To)} {DescribeData(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {oldDataText}"
+                $"{instance} is on {job.Get(To)} {DescribeData(job)}, but is not healthy on that node: "
+                    + $"{status?.Detail ?? "its node has reported nothing"}. {oldDataText}"
             )
             : StepResult.Wait(job.Message);
     }

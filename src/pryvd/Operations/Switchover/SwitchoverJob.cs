@@ -183,7 +183,8 @@ public static class SwitchoverJob
             // Use the replication position reported after the primary stopped as the final position. A component that cannot
             // report a position must replicate all its writes before it exits.
             var last = Math.Max(
-                job.Get(Position) ?? throw new FormatException($"job {job.Id} has no replication position"),
+                job.Get(Position)
+                    ?? throw new FormatException($"job {job.Id} has not recorded the primary's replication position"),
                 CurrentPosition(input, primary, primary)?.Value ?? 0
             );
             var (successorPosition, isKnown) = (

@@ -65,7 +65,7 @@ public static class RemainingCopies
                 false
             ),
             { Role: CopyRole.Standby, Reason: CopyReason.None } => (
-                $"the standby of {copy.Instance}, until it has been refreshed twice after the deletion,",
+                $"the standby of {copy.Instance}, until it has been synced twice after the deletion,",
                 false
             ),
             { Role: CopyRole.Standby } => ($"the previous standby of {copy.Instance}", true),

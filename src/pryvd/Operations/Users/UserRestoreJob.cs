@@ -147,7 +147,8 @@ public static class UserRestoreJob
                 )
         );
 
-    private static InstanceId HomeOf(Job job) => job.Get(Home) ?? throw new FormatException($"job {job.Id} names no instance");
+    private static InstanceId HomeOf(Job job) =>
+        job.Get(Home) ?? throw new FormatException($"job {job.Id} does not specify an instance");
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 }

@@ -126,7 +126,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         _ = InstanceId.TryParse(Instance, out var instance);
         if (await driver.FreezeAsync(instance, PauseLimit, cancel) is not { } pause)
         {
-            return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when instances with automatic failover may be interrupted";
+            return "the guard process on this node is older than the daemon and cannot pause processes. Restart pryvd-guard "
+                + "at a time when instances with automatic failover may be interrupted";
         }
 
         string? timeoutError;

@@ -77,7 +77,7 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
     private async Task<bool> TryCopyWhilePausedAsync(GuardDriver driver, TreeCopy tree, CancellationToken cancel)
     {
         var pause = await driver.FreezeAsync(instance, pauseLimit, cancel)
-            ?? throw new DriverException("the guard is too old to pause an instance; restart pryvd-guard");
+            ?? throw new DriverException("the guard process is too old to pause an instance; restart pryvd-guard");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(pauseLimit);
         try

@@ -101,7 +101,7 @@ internal sealed class WorkRunner(
         {
             if (request is { IsResumed: false, Work.Stop: true })
             {
-                return (WorkState.Failed, "it was cancelled before it started");
+                return (WorkState.Failed, "the step was cancelled before it started");
             }
 
             var kind = KindOf(request.Work)

@@ -30,7 +30,10 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
                 && (isEmpty || Directory.Exists(previous) || present.ReplacedAt is not null);
             if (!isExchanged)
             {
-                throw new IOException($"The fetched copy {restored} is gone, and {home} does not have its data.");
+                throw new IOException(
+                    $"The fetched copy {restored} no longer exists, and the data folder {home} does not contain the "
+                        + "restored data."
+                );
             }
 
             return;

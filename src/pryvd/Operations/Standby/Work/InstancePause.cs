@@ -32,7 +32,7 @@ internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpa
         var limit = isRunning ? runningLimit : StandbySchedule.MaxHoldOfStopped;
         var pause = await driver.FreezeAsync(instance, limit, CancellationToken.None)
             ?? throw new SnapshotException(
-                $"the guard on the node of {instance} is older than the daemon and cannot pause it. "
+                $"the guard process on the node of {instance} is older than the daemon and cannot pause the instance. "
                     + "'systemctl restart pryvd-guard' starts the new guard; running instances continue"
             );
         using var timeout = new CancellationTokenSource(limit);
@@ -62,8 +62,8 @@ internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpa
     {
         var advice =
             FileSystem.KindOf(home) == FileSystemKind.Btrfs
-                ? "Raise the limit, or move the instance. After a move, Btrfs takes an instant snapshot of the home, "
-                    + "unless it contains mounts"
+                ? "Raise the limit, or move the instance. After a move, Btrfs takes an instant snapshot of the data "
+                    + "folder, unless that folder contains mount points"
                 : "Raise the limit, or run 'pryvd node use-btrfs' on the instance's node. Btrfs takes instant snapshots "
                     + "of any size, but can halve a busy database's throughput";
         return new SnapshotException(

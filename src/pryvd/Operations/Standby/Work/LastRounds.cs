@@ -79,7 +79,7 @@ internal static class LastRounds
                 is not { IsRemoved: false, IsUnresponsive: false } node
             )
             {
-                return "the node's node is down";
+                return "the standby's node is down";
             }
 
             var standby = new HomeSource(parts.Session, node, what => new StreamOpening

@@ -164,7 +164,7 @@ internal sealed class StandbyScheduler(AgentContext context)
 
         async Task<RoundEnd> RunRoundAsync()
         {
-            var error = "the standby refresh was interrupted";
+            var error = "the standby sync was interrupted";
             try
             {
                 error = await TryRoundAsync(assignment.Instance, isLast: lastRound is not null, cancel);

@@ -71,7 +71,8 @@ internal static class StandbyStream
         var isRunning = runs.Any(run => run.Instance.Parent == instance && run.End is null);
         var pause = await request.Context.Driver.FreezeAsync(instance, StandbySchedule.MaxHold(request.State, isRunning), cancel)
             ?? throw Errors.Conflict(
-                $"The guard on node {request.Context.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue."
+                $"The guard process on node {request.Context.Self.Name} is older than the daemon and cannot pause "
+                    + $"{instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue."
             );
         return home.AllEntries(isPaused: true) with { Release = () => ResumeAsync(request, pause) };
     }
