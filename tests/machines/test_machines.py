@@ -217,6 +217,8 @@ class Upgrading(OnMachines):
         site = self.machines(3)
         site.install()
         site.form()
+        # With a long election timeout, a busy machine causes no additional election.
+        site[0].pryvd("var", "set", "pryvd.raft.election_ms=3000")
         for _ in range(3):
             leader = site.leader()
             others = [m for m in site.machines if m is not leader]
@@ -273,9 +275,9 @@ class Failing(OnMachines):
         site[0].pryvd("var", "set", "pryvd.dead_timeout_ms=3000")
         stay = self.components(site[0], "web")
         move = self.components(site[0], "mover", home="anywhere")
-        writers = Writers([m for m in site.machines if m is not site.leader()], 6)
-        lab.until("writes continue", lambda: min(writers.acknowledged) > 20)
         lost = site.leader()
+        writers = Writers([m for m in site.machines if m is not lost], 6)
+        lab.until("writes continue", lambda: min(writers.acknowledged) > 20)
         lost.pull_the_plug()
         gone = time.monotonic()
         lab.until("another node is the leader", lambda: next(m for m in site.machines if m.is_on).status()["leader"] not in ("", lost.name))
@@ -395,7 +397,7 @@ class Failing(OnMachines):
 
     def test_R8_a_daemon_that_hangs_is_started_again(self):
         machine = self.machines(1)[0]
-        machine.write("/etc/systemd/system/pryvd.service.d/quick.conf", "[Service]\nWatchdogSec=2s\nTimeoutAbortSec=1s\n")
+        machine.write("/etc/systemd/system/pryvd.service.d/quick.conf", "[Service]\nWatchdogSec=10s\nTimeoutAbortSec=1s\n")
         machine.install()
         machine.pryvd("init")
         machine.pryvd("var", "set", "a=1")

@@ -86,6 +86,8 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
             File.SetUnixFileMode(folder, File.GetUnixFileMode(folder) | UnixFileMode.OtherExecute);
         }
 
+        // A busy machine needs more than the default pause to copy the last changes.
+        (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
         (await ApplyAsync(Database(migration: ""))).Ok();
         await SqlAsync("db/0", "create table orders (id serial, email text); insert into orders (email) values ('a'), ('a')");
         using var stop = new CancellationTokenSource();

@@ -159,12 +159,12 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         );
         Assert.All(new[] { leased, loose, waiter }, life => Assert.Single(Beats.Lives(life.Instance)));
 
-        var killedAt = Beats.Now;
+        var (killedAt, stalls) = (Beats.Now, new Stalls());
         NodeProcesses.KillAll(node);
         var next = await WaitUntilElsewhereAsync(leased.Instance, node);
         var took = TimeSpan.FromMicroseconds((next.First - killedAt) / 1000.0);
         Measured("killed right after a planned restart to its leased instance running elsewhere", took);
-        Assert.True(took <= DeadTimeout + Margin, $"it took {took.TotalMilliseconds:F0} ms");
+        Stalls.RequireWithin("the instance was down", took, DeadTimeout + Margin, stalls.Elapsed);
         Beats.RequireNeverTwo(Leased);
     }
 

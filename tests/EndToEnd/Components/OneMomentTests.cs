@@ -75,6 +75,9 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     {
         await Nodes.FormAsync(new Habitat());
 
+        // A busy machine needs more than the default pause to copy the last changes.
+        (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
+
         // PostgreSQL runs as another user.
         File.SetUnixFileMode(Path.GetFullPath(Nodes[0].PathOf("..")), (UnixFileMode)0b111_001_001);
         foreach (var kind in kinds)

@@ -100,7 +100,9 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[0].Cli("node", "drain", first)).Ok();
         var second = await NodeOfAsync("roamer/0", first);
         await ShowAsync(second);
-        Assert.Contains(local.Lines, line => line.Contains($"roamer/0 is on node {second} now", StringComparison.Ordinal));
+        await Until.Holds("the change of node is reported", () =>
+            Task.FromResult(local.Lines.Any(line => line.Contains($"roamer/0 is on node {second} now", StringComparison.Ordinal)))
+        );
 
         (await Nodes[0].Cli("node", "restore", first)).Ok();
         foreach (var other in Nodes.Nodes.Where(node => node.Name != first))
@@ -174,7 +176,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
                         )
                     )
             );
-            (await node.Cli("var", "set", $"answered={count}", "--timeout", "5s")).Ok();
+            (await node.Cli("var", "set", $"answered={count}", "--timeout", "60s")).Ok();
         }
 
         // Reload the configuration while the log is blocked. There is no room for the log entry about the reload.

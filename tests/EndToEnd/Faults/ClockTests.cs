@@ -21,7 +21,9 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     {
         var clock = Own(new LabClock());
         await Nodes.FormAsync(clock.Habitat, Habitat.Plain, Habitat.Plain);
-        await RaiseElectionTimeoutAsync();
+
+        // A dependence on the wall clock would still cause an election, because the jump is an hour.
+        await Nodes.RaiseElectionTimeoutAsync();
         var leader = await MakeLeaderAsync(onLeader ? Nodes[0] : Nodes[1]);
         var term = (await leader.StatusAsync()).Term;
         await using var recorder = new Recorder(Nodes.Nodes);
@@ -61,18 +63,6 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
             Assert.Contains("clock", join.Error);
             Assert.Single((await Nodes[0].StatusAsync()).Members);
         }
-    }
-
-    /// <summary>
-    /// Raises the election timeout so that a busy machine causes no election. A dependence on the wall clock still would, because
-    /// the jump is an hour.
-    /// </summary>
-    private async Task RaiseElectionTimeoutAsync()
-    {
-        (await Nodes[0].Cli("var", "set", "pryvd.raft.election_ms=3000", "pryvd.raft.heartbeat_ms=100")).Ok();
-        await Until.Holds("all have the new timing", async () =>
-            (await Task.WhenAll(Nodes.Nodes.Select(n => n.StatusAsync()))).All(s => s.Timing.ElectionMinMs == 3000)
-        );
     }
 
     private async Task<Node> MakeLeaderAsync(Node node)
