@@ -128,7 +128,7 @@ test-rest: needs build
 # and takes several hours.
 test-all:
 	TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run
-	$(MAKE) --no-print-directory e2e-disks e2e-setup observers MADE=1
+	$(MAKE) --no-print-directory e2e-disks e2e-setup e2e-deploy observers MADE=1
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace

@@ -1,7 +1,11 @@
 #!/bin/sh
-# docker.sh FOLDER: unpacks the docker engine from Debian's packages into FOLDER, without installing it. Does nothing if it is
-# already there.
+# docker.sh FOLDER: unpacks the docker engine from Debian's packages into FOLDER, unless it is already there. Only the packages
+# that dockerd depends on are installed.
 set -eu
+if ! command -v iptables >/dev/null || ! ldconfig -p | grep -q libdevmapper.so; then
+  apt-get update -q
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends iptables libdevmapper1.02.1
+fi
 [ ! -x "$1/dockerd" ] || exit 0
 mkdir -p "$1"
 unpacked=$(mktemp -d)

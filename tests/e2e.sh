@@ -57,6 +57,10 @@ case $1 in
     export -f run
     unshare --net bash -c 'ip link set lo up && run EndToEnd "$1"' - "$(classes Components.ContainerTests Components.PartsTests ContainerNetworkTests)"
     ;;
+  deploy)
+    tests/docker.sh "$out/docker"
+    PRYVD_DOCKER=$out/docker summarize "$(classes EndToEnd.Deploying.)"
+    ;;
   parts) run EndToEnd "$(classes Components.PartsTests Components.TakeOverTests Components.ProjectChangesTests)" ;;
   places) run EndToEnd "$(classes PlaceTests)" ;;
   databases) run EndToEnd "$(classes Components.ReplicaTests)" ;;

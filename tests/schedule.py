@@ -24,8 +24,8 @@ RECENT_SECONDS = 12 * 3600
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
 
-# These tests need 4 GB of memory, systemd as process 1 or an archive of Pryv.io, or 'make test' runs them.
-ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Pryv&FullyQualifiedName!~EndToEnd.StoryTests"
+# These tests need 4 GB of memory, systemd as process 1, docker or an archive of Pryv.io, or 'make test' runs them.
+ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Docker&Category!=Pryv&FullyQualifiedName!~EndToEnd.StoryTests"
 
 
 @dataclass(frozen=True)

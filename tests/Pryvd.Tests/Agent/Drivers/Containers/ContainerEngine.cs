@@ -89,6 +89,15 @@ public abstract class ContainerEngine : IDisposable
         return engine;
     }
 
+    /// <summary>Starts docker in existing namespaces, with the storage driver that it would choose on a real machine.</summary>
+    public static ContainerEngine NewDocker(string[] enter)
+    {
+        ContainerEngine engine = new Docker(disk: null, registry: null, isIsolated: false) { StorageDriver = "" };
+        engine._enter = enter;
+        engine.Start();
+        return engine;
+    }
+
     /// <summary>Starts the service that listens on the socket.</summary>
     public void Start()
     {

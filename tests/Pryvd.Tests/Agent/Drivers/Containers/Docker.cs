@@ -9,6 +9,9 @@ internal sealed class Docker(int? disk, string? registry, bool isIsolated) : Con
     public static string? BinFolder { get; } =
         Environment.GetEnvironmentVariable("PRYVD_DOCKER") is { Length: > 0 } folder ? folder : null;
 
+    /// <summary>The default, vfs, works on every file system but copies the image for each container. Empty lets docker choose.</summary>
+    public string StorageDriver { get; init; } = "vfs";
+
     protected override string[] RemoveArguments => ["rm", "--force"];
 
     // Without its own network namespace, dockerd must not change the host's network. Containers survive a killed service only
@@ -21,7 +24,7 @@ internal sealed class Docker(int? disk, string? registry, bool isIsolated) : Con
                     "-c",
                     $"exec \"$0\" \"$@\" >>{Folder}/log 2>&1",
                     Path.Combine(BinFolder!, "dockerd"),
-                    "--storage-driver=vfs",
+                    $"--storage-driver={StorageDriver}",
                     "--live-restore",
                     "--log-level=fatal",
                     "--data-root",
