@@ -53,5 +53,19 @@ public sealed class MachineChecksTests
         Assert.Equal(Packages[0], plan.Pryvd);
     }
 
+    [Theory]
+    [InlineData("dnf", "iproute")]
+    [InlineData("zypper", "iproute2")]
+    public void A_machine_without_apt_gets_the_rpm_and_its_own_package_names(string manager, string iproute)
+    {
+        var machine = Good.Replace("apt-get", manager, StringComparison.Ordinal)
+            .Replace("x86_64", "aarch64", StringComparison.Ordinal);
+
+        var plan = InstallPlan.Create(Survey(machine + "\nprogram=kernel-wireguard"), Packages, wantsEngine: true);
+
+        Assert.Equal(["podman", "restic", "nftables", iproute, "conntrack-tools", "wireguard-tools"], plan.Packages);
+        Assert.Equal(Packages[1], plan.Pryvd);
+    }
+
     private static MachineSurvey Survey(string output) => new(output, DateTimeOffset.FromUnixTimeSeconds(1000));
 }

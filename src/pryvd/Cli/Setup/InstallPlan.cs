@@ -17,7 +17,7 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
     private const string Preamble = """
         exec 9>/run/pryvd-setup.lock
         flock 9
-        export DEBIAN_FRONTEND=noninteractive
+        export DEBIAN_FRONTEND=noninteractive ZYPP_LOCK_TIMEOUT=600
         log=/var/log/pryvd-setup.log
         logged() { "$@" >>$log 2>&1 </dev/null 9>&- || { tail -n 6 $log >&2; echo "The full output is in $log." >&2; exit 1; }; }
 

@@ -17,9 +17,11 @@ internal sealed class MachineSurvey
         echo "host_name=$(uname -n)"
         echo "free_kib=$(df -Pk /var/lib | { read -r _; read -r _ _ _ free _; echo "$free"; })"
         [ ! -d /run/systemd/system ] || echo program=systemd
-        for program in apt-get dnf zypper pryvd docker podman restic nft wg wireguard-go ip conntrack; do
+        for program in apt-get dnf zypper pryvd podman restic nft wg wireguard-go ip conntrack; do
           ! has $program || echo "program=$program"
         done
+        # The package podman-docker installs a script named docker, which is no engine.
+        if has docker && ! grep -qsI podman "$(command -v docker)"; then echo program=docker; fi
         if [ -d /sys/module/wireguard ] || modprobe -n wireguard 2>/dev/null; then echo program=kernel-wireguard; fi
         ip -4 -o address show scope global 2>/dev/null | while read -r _ link _ address _; do
           case $link in docker* | podman* | br-* | cni* | virbr* | pryvd*) ;; *) echo "address=${address%/*}" ;; esac

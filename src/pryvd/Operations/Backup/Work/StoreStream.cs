@@ -32,6 +32,7 @@ internal static class StoreStream
         "/usr/lib/openssh/sftp-server",
         "/usr/libexec/openssh/sftp-server",
         "/usr/lib/ssh/sftp-server",
+        "/usr/libexec/ssh/sftp-server",
     ];
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromDays(20);
 
