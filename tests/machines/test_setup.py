@@ -76,6 +76,7 @@ class OperatingFromLaptop(FromLaptop):
         site, laptop = self.bare(4)
         self.three_commands(site, laptop)
         self.backups_work_from_the_laptop(laptop)
+        self.a_backup_is_restored_to_the_laptop(site, laptop)
         laptop.pryvd("node", "add", "root@n4", "--no-engine", "--yes")
         lab.until("the new node serves HTTPS", lambda: laptop.fetch("notes.example.com", "--connect-to", "::n4:"), 180)
         self.the_context_outlives_its_first_node(site, laptop)
@@ -91,12 +92,22 @@ class OperatingFromLaptop(FromLaptop):
         laptop.pryvd("backup", "restore", "notes/0", "--yes")
         self.assertEqual("first\n", lab.until("the application answers", lambda: laptop.fetch("notes.example.com"), 60))
 
+    def a_backup_is_restored_to_the_laptop(self, site, laptop):
+        """Once as root through another node, and once with sudo on the node that has the backups."""
+        site[1].write("/etc/sudoers.d/admin", "admin ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+        site[1].run("gpasswd", "-a", "admin", "pryvd")
+        laptop.pryvd("context", "add", "admin", "ssh://admin@n2")
+        for context in ("prod", "admin"):
+            laptop.pryvd("--context", context, "backup", "restore", "notes/0", "--to", f"restored-{context}")
+            self.assertTrue(list(laptop.home.glob(f"restored-{context}/**/PG_VERSION")))
+            self.assertIn("backup", [copy["role"] for copy in laptop.json("--context", context, "data", "list")["copies"]])
+
     def the_context_outlives_its_first_node(self, site, laptop):
         laptop.pryvd("var", "set", "pryvd.standby.after=20s")
         for node in ("n2", "n1"):
             if self.notes(laptop)["node"] != node:
                 laptop.pryvd("component", "move", "notes/0", "--to", node, "--yes")
-        lab.until("the moved instance has a standby", lambda: self.notes(laptop).get("standby"), 90)
+        lab.until("the moved instance has a standby", lambda: (self.notes(laptop)["standby"] or {}).get("moment"), 90)
         laptop.pryvd("component", "show", "notes")
         laptop.pryvd("context", "add", "learned", "ssh://root@n1")
         laptop.pryvd("--context", "learned", "status")

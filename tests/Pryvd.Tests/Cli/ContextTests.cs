@@ -112,33 +112,13 @@ public sealed class ContextTests : IAsyncLifetime
             (missing.ExitCode, missing.Error.ToString()!.Contains("no variable 'x'", StringComparison.Ordinal))
         );
 
-        _there.On<ListVarsRequest>(_ => new ListVarsReply
-        {
-            Vars =
-            {
-                new Var { Key = "pryvd.backup.to", Json = "\"/mnt/backups\"" },
-            },
-        });
-        _there.On<ListNodesRequest>(_ => new ListNodesReply());
-        var elsewhere = await RunAsync("backup restore core/0 --to ./restored --context far", ("PATH", tools));
-        Assert.Equal(ExitCode.WrongUsage, elsewhere.ExitCode);
-        Assert.Contains("run the command on a node, such as far.example", elsewhere.Error.ToString(), StringComparison.Ordinal);
+        _there.On<ListVarsRequest>(_ => new ListVarsReply());
+        _there.On<StatusRequest>(_ => new StatusReply { ClusterId = "one", Node = "far" });
 
-        // Now the backup folder also exists on this machine.
-        var mounted = Directory.CreateDirectory(_home.In("backups")).FullName;
-        await File.WriteAllTextAsync(Path.Combine(mounted, "config"), "of restic");
-        _there.On<ListVarsRequest>(_ => new ListVarsReply
-        {
-            Vars =
-            {
-                new Var { Key = "pryvd.backup.to", Json = $"\"{mounted}\"" },
-            },
-        });
-        Assert.DoesNotContain(
-            "run the command on a node",
-            (await RunAsync("backup list --context far", ("PATH", tools))).Error.ToString(),
-            StringComparison.Ordinal
-        );
+        // The guessed address n2.example leads to the node far, where the command must not run.
+        var elsewhere = await RunAsync("backup setup n2:/srv/backups --context far", ("PATH", tools));
+        Assert.Equal(ExitCode.Failed, elsewhere.ExitCode);
+        Assert.Contains("no node with that name can be reached", elsewhere.Error.ToString(), StringComparison.Ordinal);
 
         await OkAsync("context add nobody ssh://far.example/no/socket");
         var unreachable = await RunAsync("token list --context nobody --timeout 5s", ("PATH", tools));

@@ -63,7 +63,8 @@ internal sealed class BackupLocationOptions
         call.Timeout is { } timeout ? new BackupCatalog(repository) { OpenTimeout = timeout } : new BackupCatalog(repository);
 
     /// <param name="mayRunOnNode">False if the command writes files on this machine.</param>
-    /// <exception cref="RunOnNodeException">The cluster's backups are in a folder on the nodes.</exception>
+    /// <exception cref="RunOnNodeException">The cluster's backups are in a folder on the nodes, or this machine has no
+    /// restic.</exception>
     public async Task<Repository> OpenAsync(Call call, bool mayRunOnNode = true)
     {
         if (ExplicitLocation(call) is { } named)
@@ -91,78 +92,72 @@ internal sealed class BackupLocationOptions
                 "The cluster has no backup location yet.",
                 "set one with 'pryvd backup setup'; for the backups of another cluster add --place"
             );
-        if (mayRunOnNode)
+        if (call.Daemon.Address is not { } connected)
         {
-            RequireLocalAccess(call, location);
+            return await OpenAsync(call, location, Environment(settings));
         }
 
-        return await OpenAsync(
-            call,
-            location,
-            Environment(settings),
-            ". If this machine has that folder at another path, pass the path with --place, and a file with the key with --key-file"
-        );
+        if (mayRunOnNode && (IsOnlyOnNodes(location) || !HasRestic()))
+        {
+            throw new RunOnNodeException(connected);
+        }
+
+        return IsOnlyOnNodes(location)
+            ? RepositoryOverSsh.Open(location, Environment(settings), connected, await NodeNameAsync(call), call.Terminal)
+            : await OpenAsync(call, location, Environment(settings));
     }
 
     /// <summary>
-    /// Requires the command to run on a node if the backup location is a folder on the nodes and the CLI runs on another machine.
+    /// If the location is a folder on the nodes and the CLI runs on another machine, requires the command to run on a node that
+    /// has the folder.
     /// </summary>
     /// <exception cref="RunOnNodeException">The command must run on a node.</exception>
-    public static void RequireLocalAccess(Call call, string location)
+    /// <exception cref="CliException">The node with the folder cannot be reached.</exception>
+    public static async Task RequireLocalAccessAsync(Call call, string location)
     {
-        if (call.Daemon.Address is not { } connected)
+        if (call.Daemon.Address is not { } connected || !IsOnlyOnNodes(location))
         {
             return;
         }
 
-        if (BackupLocations.NodeOf(location) is { } node)
-        {
-            var contexts = ContextFile.Read(call.Terminal);
-            var login = contexts.NodesOf(call.ContextName ?? contexts.Current).Logins.GetValueOrDefault(node);
-            throw new RunOnNodeException(ContextAddress.Parse(login ?? "") ?? connected);
-        }
-
-        if (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null)
+        if (BackupLocations.NodeOf(location) is not { } node || node == await NodeNameAsync(call))
         {
             throw new RunOnNodeException(connected);
         }
+
+        var contexts = ContextFile.Read(call.Terminal);
+        var name = call.ContextName ?? contexts.Current;
+        var connector = new ContextConnector(call.Terminal, name, contexts.Find(name), call.Timeout, call.Stop);
+        var owner = connector.Find(contexts.NodesOf(name), node)
+            ?? throw CliException.Failed(
+                $"The folder is on {node}, but no node with that name can be reached with ssh.",
+                $"check the name with 'pryvd node list', or run the command on {node}"
+            );
+        throw new RunOnNodeException(owner);
     }
 
-    /// <summary>Opens a backup location of the cluster, which may be a folder on another node.</summary>
-    /// <param name="hint">Additional advice for the case that this machine does not have the folder.</param>
-    /// <exception cref="CliException">The location is a folder that this machine cannot reach.</exception>
-    public static async Task<Repository> OpenAsync(
-        Call call,
-        string location,
-        IReadOnlyDictionary<string, string> environment,
-        string hint = ""
-    )
-    {
-        var self = BackupLocations.NodeOf(location) is null
-            ? null
-            : (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
-        if (
-            call.Daemon.Host is { } host
-            && (
-                (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null)
-                || BackupLocations.FolderOn(location, self) is not null
-            )
-        )
-        {
-            throw CliException.Usage(
-                $"The backups are in {location}, a folder on the nodes, but this command is running on another machine.",
-                $"run the command on a node, such as {host}{hint}"
-            );
-        }
-
-        return BackupLocations.Open(
+    /// <summary>Opens a backup location of the cluster. If it is a folder on the nodes, this machine must be a node.</summary>
+    public static async Task<Repository> OpenAsync(Call call, string location, IReadOnlyDictionary<string, string> environment) =>
+        BackupLocations.Open(
             location,
             environment,
             rate: 0,
-            self,
+            BackupLocations.NodeOf(location) is null ? null : await NodeNameAsync(call),
             $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {call.Daemon.Socket}"
         );
-    }
+
+    /// <summary>Whether the location is a folder on the nodes that this machine does not mount.</summary>
+    private static bool IsOnlyOnNodes(string location) =>
+        BackupLocations.NodeOf(location) is not null || (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null);
+
+    /// <summary>Searches the PATH of this process, because that is where restic is started from.</summary>
+    private static bool HasRestic() =>
+        (System.Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .Any(folder => File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? "restic.exe" : "restic")));
+
+    private static async Task<string> NodeNameAsync(Call call) =>
+        (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
 
     /// <summary>Returns the cluster's backup settings by key, without JSON quotes.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> ReadSettings(Call call, bool reveal)

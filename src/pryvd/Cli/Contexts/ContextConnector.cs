@@ -67,6 +67,22 @@ internal sealed class ContextConnector(
         return connection;
     }
 
+    /// <summary>Returns the ssh address at which a node of the cluster answers, or null if there is none.</summary>
+    public ContextAddress? Find(KnownNodes known, string node)
+    {
+        foreach (var address in known.CandidatesFor(saved, node))
+        {
+            using var connection = TryOpen(address);
+            var status = connection is null ? null : StatusOf(connection);
+            if (status is not null && status.ClusterId == known.ClusterId && status.Node == node)
+            {
+                return address;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>
     /// Returns a connection to the first node that has a quorum. Falls back to the first node that responds. Returns null if none
     /// responds.

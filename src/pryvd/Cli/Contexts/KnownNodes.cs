@@ -43,6 +43,19 @@ internal sealed record KnownNodes(
         return [.. all.Select(ContextAddress.Parse).OfType<ContextAddress>().Distinct().Take(MaxCandidates)];
     }
 
+    /// <summary>Returns the addresses at which one node may be reached, in order.</summary>
+    /// <param name="saved">The address with which the context was added.</param>
+    public IReadOnlyList<ContextAddress> CandidatesFor(ContextAddress saved, string node)
+    {
+        string?[] guesses = [HostLike(saved, node), Hosts.GetValueOrDefault(node)];
+        IEnumerable<string> all =
+        [
+            Logins.GetValueOrDefault(node, ""),
+            .. guesses.OfType<string>().Select(host => (saved with { Host = host }).ToString()),
+        ];
+        return [.. all.Select(ContextAddress.Parse).OfType<ContextAddress>().Distinct()];
+    }
+
     /// <summary>Returns this record updated from the status reply of the node at <paramref name="address"/>.</summary>
     public KnownNodes Learn(ContextAddress address, StatusReply status)
     {

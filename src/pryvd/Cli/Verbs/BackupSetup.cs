@@ -81,7 +81,7 @@ internal static class BackupSetup
                 throw CliException.Usage(error);
             }
 
-            BackupLocationOptions.RequireLocalAccess(call, to);
+            await BackupLocationOptions.RequireLocalAccessAsync(call, to);
             var shown = BackupSettings.MaskPasswords(to);
             var isSame = shown == BackupSettings.MaskPasswords(current.GetValueOrDefault(BackupSettings.ToKey) ?? "");
             var storedKey = isSame ? current.GetValueOrDefault(BackupSettings.PasswordKey) : null;
