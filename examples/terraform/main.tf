@@ -3,8 +3,9 @@
 #   terraform init && terraform apply -var ssh_key=NAME
 # Then run the command in the output 'create'. To grow the cluster, raise 'machines', apply, and run 'pryvd node add'.
 #
-# What was run: 'terraform fmt' parses this file in the project's tests, and 'pryvd cluster create' is tested on machines with the
-# same operating system. What was not run: 'terraform validate', 'plan' and 'apply', which need the provider and an account.
+# This file has never been applied. 'tofu fmt -check' of OpenTofu 1.11 accepts its syntax, and its arguments were compared with the
+# provider's manual. 'validate', 'plan' and 'apply' were not run, because they need the provider's plugin, and the last two an
+# account. 'pryvd cluster create' is tested on Debian 12, but not on Hetzner's image.
 terraform {
   required_providers {
     hcloud = {
