@@ -24,6 +24,7 @@ builder.WebHost.ConfigureKestrel(kestrel =>
     kestrel.Limits.MaxRequestBodySize = UserStore.MaxEventBytes;
 });
 var app = builder.Build();
+app.Use(Password.RequireAsync);
 
 app.MapGet("/health", () => users.IsWhole() ? Results.Text("healthy\n") : Results.StatusCode(503));
 app.MapGet("/users", () => users.Names());

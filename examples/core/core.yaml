@@ -1,8 +1,12 @@
 # Stores users' events. With the default `home: wait`, each instance stays on the node that has its data.
+# Clients on other machines need a password, and send it as a bearer token: pryvd var generate example.password
 component: core
 count: 2
 artifact: bin/core.tar.gz          # built by `make build`
 command: [./core]
+files:
+  - path: password
+    template: '{% if var contains "example.password" %}{{ var.example.password }}{% endif %}'
 ports: { http: auto }
 checks:
   - http: /health

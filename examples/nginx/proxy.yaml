@@ -1,6 +1,7 @@
 # nginx as a reverse proxy for all components that have routes. The configuration is rendered again whenever the set of healthy
 # instances changes, and nginx reloads it without dropping connections. Requires: apt-get install nginx-light
-#   curl -H 'Host: core.example' http://NODE:8080/
+# The port is public and has no TLS, so every component with a route needs its own login.
+#   curl -H 'Host: www.example' http://NODE:8080/
 component: proxy
 command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf"]
 user: www-data

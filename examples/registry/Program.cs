@@ -20,6 +20,7 @@ var builder = WebApplication.CreateSlimBuilder();
 builder.Logging.ClearProviders();
 builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(address, port));
 var app = builder.Build();
+app.Use(Password.RequireAsync);
 
 app.MapGet("/health", () => Results.Text("healthy\n"));
 app.MapGet("/cores", () => cores.Healthy.Select(core => new

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
 
@@ -72,6 +73,7 @@ internal sealed class UserDirectory(string socket) : IDisposable
         }
 
         using var http = new HttpClient { Timeout = _cluster.Timeout };
+        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Password.Current);
         using var made = await http.PutAsync(new Uri($"{core.Url}/users/{Uri.EscapeDataString(user)}"), null, cancel);
         return made.IsSuccessStatusCode ? core : null;
     }

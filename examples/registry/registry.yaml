@@ -1,4 +1,5 @@
 # Tells clients which core holds a user. It is stateless, so any number of instances can run on any node.
+# Clients on other machines need a password, and send it as a bearer token: pryvd var generate example.password
 component: registry
 artifact: bin/registry.tar.gz      # built by `make build`
 command: [./registry]
@@ -7,6 +8,8 @@ files:
   - path: cores.json
     template: "{{ instances.core | json }}"
     on_change: { signal: SIGHUP }
+  - path: password
+    template: '{% if var contains "example.password" %}{{ var.example.password }}{% endif %}'
 ports: { http: auto }
 checks:
   - http: /health
