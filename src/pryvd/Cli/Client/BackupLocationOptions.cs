@@ -148,7 +148,8 @@ internal sealed class BackupLocationOptions
 
     /// <summary>Whether the location is a folder on the nodes that this machine does not mount.</summary>
     private static bool IsOnlyOnNodes(string location) =>
-        BackupLocations.NodeOf(location) is not null || (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null);
+        BackupLocations.NodeOf(location) is not null
+        || (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null);
 
     /// <summary>Searches the PATH of this process, because that is where restic is started from.</summary>
     private static bool HasRestic() =>
