@@ -92,6 +92,13 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
   systemctl --no-reload disable --now pryvd-guard.service >/dev/null 2>&1 || :
   rm -r /run/systemd/system/pryvd-guard.service.d
+  # The private network lives in the kernel and in the hosts file, so it outlasts the daemon.
+  if [ -d /var/lib/pryvd/network ]; then
+    nft delete table inet pryvd 2>/dev/null || :
+    ip link delete pryvd0 2>/dev/null || :
+    ip link delete pryvd1 2>/dev/null || :
+    sed -i '/ # pryvd$/d' /etc/hosts || :
+  fi
 fi
 
 %posttrans

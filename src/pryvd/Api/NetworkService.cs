@@ -160,7 +160,8 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
             let unheard = answer.Result.Unheard.Except(failed).ToList()
             where unheard.Count > 0
             select $"{answer.Name} receives nothing on UDP port {port} from {string.Join(", ", unheard)}; open it with "
-                + $"'ufw allow {port}/udp' or 'firewall-cmd --add-port={port}/udp', and in the provider's firewall"
+                + $"'ufw allow {port}/udp' or 'firewall-cmd --permanent --add-port={port}/udp && firewall-cmd --reload', "
+                + "and in the provider's firewall"
         );
 
         IEnumerable<string> CollisionsOf(string range) =>

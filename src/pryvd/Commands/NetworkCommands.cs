@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Rows;
@@ -115,10 +116,17 @@ internal static class NetworkCommands
     }
 
     /// <summary>
-    /// Whether a component passes the node's address to its programs. If so, the programs must restart when the address changes.
+    /// Whether a component passes the node's address to its programs, or listens on it. If so, the programs must restart when the
+    /// address changes.
     /// </summary>
-    public static bool ReadsAddress(Component component) =>
-        component.SpecJson.Contains(InstanceVariables.Address, StringComparison.Ordinal);
+    public static bool ReadsAddress(ClusterState state, Component component) =>
+        component.SpecJson.Contains(InstanceVariables.Address, StringComparison.Ordinal)
+        || state
+            .Running.Assignments.ForComponent(component.Name)
+            .Any(assignment =>
+                state.Nodes.Find(assignment.Node) is { } node
+                && PrivateNetwork.ListensOnPrivateAddress(assignment.Spec, node.Host)
+            );
 
     private static void Release(StateTransaction transaction, string key)
     {
@@ -143,7 +151,8 @@ internal static class NetworkCommands
 
     private static void RestartReadersOfAddress(StateTransaction transaction)
     {
-        foreach (var component in transaction.State.Running.Components.Values.Where(item => !item.Deleting && ReadsAddress(item)))
+        var state = transaction.State;
+        foreach (var component in state.Running.Components.Values.Where(item => !item.Deleting && ReadsAddress(state, item)))
         {
             transaction.Put(component with { RestartFrom = transaction.Index.Value, Changed = transaction.Index });
         }

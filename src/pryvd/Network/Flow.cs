@@ -10,6 +10,9 @@ namespace Pryvd.Network;
 /// <param name="IsAnswered">False until the server has sent its first packet.</param>
 public sealed record Flow(Target Client, Service Service, Target Target, bool IsAnswered)
 {
+    /// <summary>Whether both ends have closed the connection. The kernel tracks it for two more minutes.</summary>
+    public bool IsClosed { get; init; }
+
     /// <summary>
     /// Parses a line of <c>conntrack -L</c>. Returns null for a line about anything but a TCP or UDP connection.
     /// </summary>
@@ -25,6 +28,9 @@ public sealed record Flow(Target Client, Service Service, Target Target, bool Is
             && TargetOf(fields["dst"].FirstOrDefault(), fields["dport"].FirstOrDefault()) is { } asked
             && TargetOf(fields["src"].ElementAtOrDefault(1), fields["sport"].ElementAtOrDefault(1)) is { } target
             ? new Flow(client, new Service(asked.Address, protocol, asked.Port), target, !words.Contains("[UNREPLIED]"))
+            {
+                IsClosed = words.Contains("TIME_WAIT"),
+            }
             : null;
     }
 

@@ -66,7 +66,7 @@ public static class NetworkChecks
     /// <summary>Returns the running instances that would be restarted by a change of instance addresses.</summary>
     public static IEnumerable<InstanceId> Restarts(ClusterState state) =>
         from component in state.Running.Components.Values
-        let restartsAll = NetworkCommands.ReadsAddress(component) || component.Spec.ProcessSpecs.Any(RendersAddress)
+        let restartsAll = NetworkCommands.ReadsAddress(state, component) || component.Spec.ProcessSpecs.Any(RendersAddress)
         from assignment in state.Running.Assignments.ForComponent(component.Name)
         let refollows = assignment.Role == InstanceRole.Follower && !assignment.Spec.Hooks.ContainsKey(HookNames.Follow)
         where assignment.Wanted && (restartsAll || refollows)

@@ -17,6 +17,10 @@ public sealed record NetworkPlan(
     IReadOnlySet<TableElement> Elements
 )
 {
+    /// <summary>The private addresses of this node's containers. They are routed to the mirror.</summary>
+    public IEnumerable<string> OwnContainers =>
+        Elements.Where(element => element.Set == Ruleset.Deliveries).Select(element => element.Key);
+
     /// <summary>Whether an existing connection to a service address may stay connected to its current target.</summary>
     public bool Allows(Flow flow)
     {

@@ -63,6 +63,7 @@ public sealed class NetworkPlanner
         }
 
         AddOwnPorts();
+        AddPublishedPorts();
         _elements.UnionWith(_local.Bridges.Select(name => new TableElement(Ruleset.Bridges, $"\"{name}\"")));
         _elements.UnionWith(_local.Containers.Values.Select(own => new TableElement(Ruleset.Containers, $"{own}")));
         var peers = _nodes
@@ -230,7 +231,7 @@ public sealed class NetworkPlanner
             else if (_local.Containers.TryGetValue(assignment.Instance with { Part = part.Name }, out var own))
             {
                 _elements.Add(new TableElement(Ruleset.Deliveries, $"{address}", $"{own}"));
-                reachable[part.Name] = own;
+                reachable[part.Name] = address;
             }
         }
 
@@ -278,6 +279,30 @@ public sealed class NetworkPlanner
             var keys = direct.SelectMany(KeysOf).Except(published.SelectMany(KeysOf));
             _elements.UnionWith(keys.Select(key => new TableElement(Ruleset.Listeners, key, $"{bind}")));
         }
+    }
+
+    /// <summary>
+    /// Forwards the ports that the container engine publishes. This takes effect only if the engine's own rules are missing,
+    /// because podman does not restore them after a flush.
+    /// </summary>
+    private void AddPublishedPorts()
+    {
+        var elements =
+            from assignment in _state.Running.Assignments.On(_local.Node)
+            where _state.Running.IsServing(assignment) && assignment.Spec.Cloned is not { IsIsolated: true }
+            from item in PortsOf(assignment)
+            where item.Port is { Inside: not null, IsLocal: false, Address.Length: 0 }
+            from part in assignment.Spec.Parts
+            where part.Name == item.Port.Part
+            let container = assignment.Instance with
+            {
+                Part = part.Network.Length > 0 ? part.Network : part.Name,
+            }
+            where _local.Containers.ContainsKey(container)
+            let target = string.Create(CultureInfo.InvariantCulture, $"{_local.Containers[container]} . {item.Port.Inside}")
+            from key in KeysOf(item)
+            select new TableElement(Ruleset.Published, key, target);
+        _elements.UnionWith(elements.DistinctBy(element => element.Key));
     }
 
     private static IEnumerable<string> KeysOf((PortSpec Port, int Number) item) =>

@@ -11,6 +11,9 @@ public static class Ruleset
 {
     public const string Table = "inet pryvd";
 
+    /// <summary>The start of the names of all interfaces of the private network.</summary>
+    public const string InterfacePrefix = "pryvd";
+
     /// <summary>The WireGuard interface.</summary>
     public const string Tunnel = "pryvd0";
 
@@ -20,6 +23,7 @@ public static class Ruleset
 
     /// <summary>
     /// The discard port. Nodes connect to it to probe the WireGuard tunnel; a refused connection counts as a response.
+    /// The table drops a datagram that a node sends to this port of its own address, which shows that the table is loaded.
     /// </summary>
     public const int ProbePort = 9;
 
@@ -36,6 +40,7 @@ public static class Ruleset
     public const string Containers = "containers";
     public const string Deliveries = "deliveries";
     public const string Listeners = "listeners";
+    public const string Published = "published";
     public const string Restricted = "restricted";
 
     /// <summary>Deletes the table. Declaring it first avoids an error if it does not exist.</summary>
@@ -131,6 +136,7 @@ public static class Ruleset
               set part_waiting { type ipv4_addr; }
               map {{Listeners}} { type inet_proto . inet_service : ipv4_addr; }
               map {{Deliveries}} { type ipv4_addr : ipv4_addr; }
+              map {{Published}} { type inet_proto . inet_service : ipv4_addr . inet_service; }
               set {{Closed}} { type inet_proto . inet_service; }
               set {{Containers}} { type ipv4_addr; }
               set {{Restricted}} { type ipv4_addr; }
@@ -138,7 +144,10 @@ public static class Ruleset
 
               chain mirror {
                 type filter hook prerouting priority -300;
-                iifname { "{{MirrorA}}", "{{MirrorB}}" } ip saddr set {{plan.Network.Mirror}} ip daddr set {{own}}
+                iifname != { "{{MirrorA}}", "{{MirrorB}}" } accept
+                ip saddr {{plan.Network.Mirror}} drop
+                ip saddr {{own}} ip saddr set {{plan.Network.Mirror}}
+                ip daddr {{plan.Network.Mirror}} ip daddr set {{own}}
               }
               chain {{IngressChain}} {
                 type filter hook prerouting priority -150;
@@ -149,7 +158,7 @@ public static class Ruleset
                 ip daddr {{range}} drop
                 ip saddr {{range}} drop
                 ct direction reply accept
-                meta l4proto . th dport @{{Closed}} fib daddr type local drop
+                meta l4proto . th dport @{{Closed}} fib daddr type { local, broadcast, multicast } drop
                 ip daddr @{{Containers}} fib daddr . iif oif missing drop
               }
               chain hide_refusal {
@@ -174,6 +183,9 @@ public static class Ruleset
               }
               chain translate_received { type nat hook prerouting priority -110; ip daddr {{range}} jump translate; }
               chain translate_sent { type nat hook output priority -110; ip daddr {{range}} jump translate; }
+              chain publish { meta l4proto { tcp, udp } dnat ip to meta l4proto . th dport map @{{Published}}; }
+              chain publish_received { type nat hook prerouting priority -90; ip daddr {{own}} jump publish; }
+              chain publish_sent { type nat hook output priority -90; ip daddr {{own}} jump publish; }
               chain translate_source {
                 type nat hook postrouting priority 90;
                 ct original ip daddr {{services}} snat ip to {{own}}
@@ -187,7 +199,11 @@ public static class Ruleset
                 meta l4proto tcp reject with tcp reset
                 reject
               }
-              chain filter_sent { type filter hook output priority -10; ip daddr {{services}} goto untranslated; }
+              chain filter_sent {
+                type filter hook output priority -10;
+                ip daddr {{services}} goto untranslated
+                ip daddr {{own}} udp dport {{ProbePort}} drop
+              }
               chain filter_forwarded {
                 type filter hook forward priority -10;
                 ip daddr {{services}} goto untranslated

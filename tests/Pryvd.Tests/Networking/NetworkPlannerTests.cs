@@ -1,6 +1,8 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 using Pryvd.Network;
 using Pryvd.Tests.Commands;
+using Pryvd.Tests.Specs;
 
 namespace Pryvd.Tests.Networking;
 
@@ -58,6 +60,16 @@ public sealed class NetworkPlannerTests
         Assert.Equal(
             [$"tcp . {_world.Records.Assigned("web", 0).Ports["http"]}"],
             _world.Plan().Elements.Where(element => element.Set == Ruleset.Closed).Select(element => element.Key)
+        );
+
+    [Theory]
+    [InlineData("2001:db8::1", "{ a: auto }", true)]
+    [InlineData("2001:db8::1", "{ a: auto, b: { node: 443, public: true } }", false)]
+    [InlineData("192.0.2.1", "{ a: auto }", false)]
+    public void Only_private_programs_of_an_IPv6_node_listen_on_the_private_address(string host, string ports, bool expected) =>
+        Assert.Equal(
+            expected,
+            PrivateNetwork.ListensOnPrivateAddress(Files.One($"component: a\ncommand: [serve]\nports: {ports}"), host)
         );
 
     [Fact]

@@ -1,4 +1,6 @@
 using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Agent.Core;
 
@@ -37,4 +39,8 @@ public sealed record AgentSelf(
 
     /// <summary>LANG and related variables, as set for a login on this machine.</summary>
     public IReadOnlyDictionary<string, string> Locale { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>Returns the node with the address on which the programs of a component listen.</summary>
+    public AgentSelf For(ComponentSpec spec) =>
+        HasPrivateNetwork && PrivateNetwork.ListensOnPrivateAddress(spec, Bind) ? this with { Bind = Address } : this;
 }

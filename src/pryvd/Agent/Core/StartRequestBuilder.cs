@@ -144,7 +144,7 @@ public static class StartRequestBuilder
         Configuration configuration
     )
     {
-        (assignment, self) = (CloneView.AssignmentOf(assignment), CloneView.SelfOf(assignment, self));
+        (assignment, self) = (CloneView.AssignmentOf(assignment), CloneView.SelfOf(assignment, self.For(assignment.Spec)));
         var data = self.Paths.DataOf(assignment);
         var all = EnvironmentOf(VersionKey.For(assignment), assignment.Spec, self);
         all["HOME"] = data;

@@ -162,7 +162,7 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
             return Task.FromResult(file.Template);
         }
 
-        var self = CloneView.SelfOf(assignment, data.Self);
+        var self = CloneView.SelfOf(assignment, data.Self.For(assignment.Spec));
         List<(string, FluidValue)> names =
         [
             ("instance", TemplateValues.OwnInstance(CloneView.AssignmentOf(assignment), self, data.Group, _role)),

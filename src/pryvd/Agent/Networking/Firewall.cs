@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using Pryvd.Model.Networking;
 using Pryvd.Network;
 
@@ -17,6 +19,28 @@ internal sealed class Firewall(NetworkTools tools)
     private const int ListingBudget = 100;
 
     private (long At, TimeSpan Duration) _lastListing;
+
+    /// <summary>
+    /// Whether the table drops a datagram to the node's own probe port. This check needs no privileges and starts no program, so
+    /// it can run several times a second.
+    /// </summary>
+    public static bool DropsOwnProbe(Ipv4 own)
+    {
+        var address = IPAddress.Parse($"{own}");
+        try
+        {
+            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+            socket.Bind(new IPEndPoint(address, 0));
+            socket.Connect(address, Ruleset.ProbePort);
+            socket.Send([0], SocketFlags.None, out var error);
+            return error != SocketError.Success;
+        }
+        catch (SocketException)
+        {
+            // The interface with the node's address is missing.
+            return false;
+        }
+    }
 
     /// <summary>Loads the whole nftables table, or only the changes if an earlier plan is already loaded.</summary>
     public async Task LoadAsync(NetworkPlan? current, NetworkPlan plan, CancellationToken cancel)
@@ -81,19 +105,8 @@ internal sealed class Firewall(NetworkTools tools)
     /// <param name="pids">The pid of one process in each container with its own network, by container address.</param>
     public async Task ResetAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
     {
-        var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-d", plan.Network.ServiceRange], cancel);
-        var stale = listed.Split('\n').Select(Flow.Parse).OfType<Flow>().Where(flow => !plan.Allows(flow)).ToList();
-        var open = stale.Where(flow => flow is { IsAnswered: true, Service.Protocol: "tcp" });
-        foreach (var group in open.GroupBy(flow => pids.GetValueOrDefault(flow.Client.Address)))
-        {
-            string[] prefix = group.Key == 0 ? [] : ["nsenter", "--net", "--target", Text(group.Key)];
-            foreach (var flows in group.Chunk(SocketsPerCommand))
-            {
-                // The command fails if the container has just exited, which has closed its sockets.
-                _ = await tools.TryAsync([.. prefix, "ss", "-K", "-tn", string.Join(" or ", flows.Select(SocketFilter))], cancel);
-            }
-        }
-
+        var stale = (await ListFlowsAsync(plan, cancel)).Where(flow => !plan.Allows(flow)).ToList();
+        await CloseClientsAsync(stale, pids, cancel);
         foreach (var (service, target) in stale.Select(flow => (flow.Service, flow.Target)).Distinct())
         {
             // The command fails if the entries are gone already.
@@ -105,6 +118,53 @@ internal sealed class Firewall(NetworkTools tools)
                 ],
                 cancel
             );
+        }
+    }
+
+    /// <summary>
+    /// Resets all connections of this node's clients. While the table was missing, the kernel rejected the replies to them, so a
+    /// client could wait forever for a server that has closed its end.
+    /// </summary>
+    /// <inheritdoc cref="ResetAsync" path="/param"/>
+    public async Task ResetAllAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel) =>
+        await CloseClientsAsync(await ListFlowsAsync(plan, cancel), pids, cancel);
+
+    /// <summary>
+    /// Resets connections that reached a published port while no rule forwarded it. Podman reserves such a port with a listening
+    /// socket that never answers.
+    /// </summary>
+    public async Task ResetUnforwardedAsync(NetworkPlan? earlier, NetworkPlan plan, CancellationToken cancel)
+    {
+        var filters = plan
+            .Elements.Where(element => element.Set == Ruleset.Published && earlier?.Elements.Contains(element) != true)
+            .Select(element => element.Key.Split(" . "))
+            .Where(key => key[0] == "tcp")
+            .Select(key => $"src {plan.Address}:{key[1]}");
+        await CloseAsync([], filters, cancel);
+    }
+
+    private async Task<IEnumerable<Flow>> ListFlowsAsync(NetworkPlan plan, CancellationToken cancel)
+    {
+        var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-d", plan.Network.ServiceRange], cancel);
+        return listed.Split('\n').Select(Flow.Parse).OfType<Flow>();
+    }
+
+    private async Task CloseClientsAsync(IEnumerable<Flow> flows, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
+    {
+        var open = flows.Where(flow => flow is { IsAnswered: true, IsClosed: false, Service.Protocol: "tcp" });
+        foreach (var group in open.GroupBy(flow => pids.GetValueOrDefault(flow.Client.Address)))
+        {
+            string[] prefix = group.Key == 0 ? [] : ["nsenter", "--net", "--target", Text(group.Key)];
+            await CloseAsync(prefix, group.Select(SocketFilter), cancel);
+        }
+    }
+
+    private async Task CloseAsync(string[] prefix, IEnumerable<string> filters, CancellationToken cancel)
+    {
+        foreach (var chunk in filters.Chunk(SocketsPerCommand))
+        {
+            // The command fails if the container has just exited, which has closed its sockets.
+            _ = await tools.TryAsync([.. prefix, "ss", "-K", "-tn", string.Join(" or ", chunk)], cancel);
         }
     }
 

@@ -84,7 +84,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     {
         var udp =
             $"a firewall probably drops UDP port {network.Port} between the two nodes ('ufw allow {network.Port}/udp', "
-            + $"'firewall-cmd --add-port={network.Port}/udp', or the provider's firewall)";
+            + $"'firewall-cmd --permanent --add-port={network.Port}/udp && firewall-cmd --reload', "
+            + "or the provider's firewall)";
         if (peer.NetworkKey.Length == 0)
         {
             return ("no_key", $"{peer.Name} has not joined the network yet");
@@ -99,7 +100,7 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
             ? (
                 "blocked",
                 $"the tunnel was established, so a firewall on {peer.Name} probably drops packets from {Ruleset.Tunnel} "
-                    + $"('ufw allow in on pryvd+', or 'firewall-cmd --zone=trusted --add-source={network.Range}'); if not, {udp}"
+                    + $"('{HostFirewalls.UfwCommands}', or '{HostFirewalls.FirewalldCommands}'); if not, {udp}"
             )
             : ("no_handshake", udp);
     }

@@ -38,6 +38,11 @@ internal static class NetworkPreflight
             {
                 reply.Problems.Add(obstacle);
             }
+
+            if (state.Cluster?.Network is null)
+            {
+                reply.Problems.Add(await HostFirewalls.FindObstaclesAsync(tools, request.Port, cancel));
+            }
         }
         catch (Exception failure) when (failure is NetworkException or JsonException)
         {

@@ -27,6 +27,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ListingTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(10);
 
@@ -54,6 +55,12 @@ internal sealed partial class NodeNetwork : IDisposable
     private volatile NetworkPlan? _plan;
     private volatile string _error = "";
     private ClusterState? _plannedState;
+
+    /// <summary>Whether the table seems to be missing, so that it is verified at once.</summary>
+    private volatile bool _isSuspect;
+
+    /// <summary>Whether another program removed the rules, and the connections that this broke are not yet reset.</summary>
+    private bool _wasRemoved;
     private volatile string _hostsError = "";
     private (ClusterState State, DateTime HostsWritten)? _named;
 
@@ -129,10 +136,21 @@ internal sealed partial class NodeNetwork : IDisposable
             );
 
         await CatchUpAsync(ended);
+
+        // A plan without the running containers would cut them off after a restart of the daemon.
+        var listed = Task.WhenAny(Directory.Exists(_tools.Folder) ? _containers.RefreshAsync() : Task.CompletedTask);
+        await Task.WhenAny(listed, ended, Task.Delay(ListingTimeout, Clock));
+        async Task NameContainersAsync(CancellationToken cancel)
+        {
+            await listed.WaitAsync(cancel);
+            await _containers.RefreshAsync();
+        }
+
         var all = Task.WhenAll(
             Supervise("setting up the private network", PassInterval, FollowAsync),
             Supervise("reporting this node's network key", PollInterval, WhenOn(_keyReporter.ReportAsync)),
-            Supervise("naming containers", PollInterval, WhenOn(_ => _containers.RefreshAsync())),
+            Supervise("naming containers", PollInterval, WhenOn(NameContainersAsync)),
+            Supervise("watching the firewall rules", PollInterval, WhenOn(_ => WatchRulesAsync())),
             Supervise("probing silent nodes", PollInterval, WhenOn(FindDownAsync)),
             Supervise("probing the private network", ProbeInterval, WhenOn(WatchLinksAsync))
         );
@@ -242,6 +260,17 @@ internal sealed partial class NodeNetwork : IDisposable
             await Volatile.Read(ref _on).Task.WaitAsync(cancel);
             await work(cancel);
         };
+
+    private Task WatchRulesAsync()
+    {
+        if (_plan is { } plan && !Firewall.DropsOwnProbe(plan.Address))
+        {
+            _isSuspect = true;
+            WakeUp();
+        }
+
+        return Task.CompletedTask;
+    }
 
     private async Task FindDownAsync(CancellationToken cancel)
     {
@@ -376,18 +405,18 @@ internal sealed partial class NodeNetwork : IDisposable
     /// </summary>
     private async Task VerifyAsync(CancellationToken cancel)
     {
-        if (_plan is null || Clock.GetElapsedTime(_verifiedAt) < VerifyInterval)
+        if (_plan is null || (!_isSuspect && Clock.GetElapsedTime(_verifiedAt) < VerifyInterval))
         {
             return;
         }
 
-        _verifiedAt = Clock.GetTimestamp();
+        (_verifiedAt, _isSuspect) = (Clock.GetTimestamp(), false);
         if (!Tunnel.IsUp() || !await _firewall.IsIntactAsync(cancel))
         {
             _session.Context.Logger.LogWarning(
                 "Another program removed rules or interfaces of the private network; restoring them"
             );
-            _plan = null;
+            (_plan, _wasRemoved) = (null, true);
         }
     }
 
@@ -397,6 +426,11 @@ internal sealed partial class NodeNetwork : IDisposable
         if (current is null)
         {
             await BeginAsync(plan, cancel);
+        }
+        else
+        {
+            // A container's route must exist for as long as the table sends connections to it.
+            await _tunnel.UpdateRoutesAsync(plan, plan.OwnContainers.Concat(current.OwnContainers), cancel);
         }
 
         // Loads the firewall rules first, so that ports are protected even if the tunnel cannot be set up.
@@ -408,10 +442,18 @@ internal sealed partial class NodeNetwork : IDisposable
             await _tunnel.SetUpAsync(plan, cancel);
         }
 
+        await _tunnel.UpdateRoutesAsync(plan, plan.OwnContainers, cancel);
         var isLookupDue = IsLookupDue;
         await _tunnel.UpdatePeersAsync(plan, isLookupDue, cancel);
         _plan = plan;
         _on.TrySetResult();
+        await _firewall.ResetUnforwardedAsync(current, plan, cancel);
+        if (_wasRemoved)
+        {
+            await _firewall.ResetAllAsync(plan, _containers.Pids, cancel);
+            _wasRemoved = false;
+        }
+
         if (current is null || plan.Revokes(current))
         {
             await _firewall.ResetAsync(plan, _containers.Pids, cancel);

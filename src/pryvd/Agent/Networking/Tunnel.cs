@@ -15,6 +15,7 @@ namespace Pryvd.Agent.Networking;
 internal sealed class Tunnel(NetworkTools tools)
 {
     private const string UserspaceProgram = "wireguard-go";
+    private const string RoutesPath = "/proc/net/route";
 
     /// <summary>
     /// The MAC address of both ends of the veth pair through which the node reaches its own instances. ARP is disabled on the
@@ -33,7 +34,7 @@ internal sealed class Tunnel(NetworkTools tools)
     /// <summary>Whether the interfaces are up and have their routes.</summary>
     public static bool IsUp()
     {
-        var routes = File.ReadAllText("/proc/net/route");
+        var routes = File.ReadAllText(RoutesPath);
         return routes.Contains($"\n{Ruleset.Tunnel}\t", StringComparison.Ordinal)
             && routes.Contains($"\n{Ruleset.MirrorA}\t", StringComparison.Ordinal);
     }
@@ -91,7 +92,7 @@ internal sealed class Tunnel(NetworkTools tools)
             link set {Ruleset.MirrorB} arp off up
             address replace {plan.Address}/{PrivateNetwork.PrefixBits} dev {Ruleset.Tunnel}
             link set {Ruleset.Tunnel} mtu {plan.Network.Mtu} up
-            route replace {plan.Network.Mirror} src {plan.Address} nexthop dev {Ruleset.MirrorA} nexthop dev {Ruleset.MirrorB}
+            {RouteToMirror($"{plan.Network.Mirror}", plan)}
 
             """
         );
@@ -113,6 +114,24 @@ internal sealed class Tunnel(NetworkTools tools)
     {
         var (output, _) = await tools.TryAsync(["ip", "-4", "-o", "address", "show", "dev", Ruleset.Tunnel], cancel);
         return Lines(output).Any(line => !line.Contains($" {address}/", StringComparison.Ordinal));
+    }
+
+    /// <summary>Routes exactly these addresses of containers to the mirror.</summary>
+    public async Task UpdateRoutesAsync(NetworkPlan plan, IEnumerable<string> containers, CancellationToken cancel)
+    {
+        // The kernel prints each address as a number in the machine's byte order.
+        var routed = (await File.ReadAllLinesAsync(RoutesPath, cancel))
+            .Select(line => line.Split('\t'))
+            .Where(fields => fields[0] == Ruleset.MirrorA)
+            .Select(fields => $"{new IPAddress(uint.Parse(fields[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture))}")
+            .ToList();
+        var wanted = containers.Append($"{plan.Network.Mirror}").ToList();
+        var added = wanted.Except(routed).Select(address => RouteToMirror(address, plan));
+        var script = string.Join('\n', added.Concat(routed.Except(wanted).Select(address => $"route delete {address}")));
+        if (script.Length > 0)
+        {
+            await tools.RunAsync(["ip", "-batch", "-"], cancel, script + "\n");
+        }
     }
 
     /// <summary>Adds, changes and removes peers.</summary>
@@ -204,6 +223,9 @@ internal sealed class Tunnel(NetworkTools tools)
         // command.
         await tools.RunAsync(["setsid", "--wait", "env", "-i", program, Ruleset.Tunnel], cancel);
     }
+
+    private static string RouteToMirror(string address, NetworkPlan plan) =>
+        $"route replace {address} src {plan.Address} nexthop dev {Ruleset.MirrorA} nexthop dev {Ruleset.MirrorB}";
 
     private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

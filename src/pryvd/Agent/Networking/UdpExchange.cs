@@ -34,6 +34,9 @@ internal static class UdpExchange
         using var socket = new Socket(SocketType.Dgram, ProtocolType.Udp);
         socket.Bind(new IPEndPoint(socket.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, port));
 
+        // Sends from another port. A stateful firewall would otherwise admit the peers' datagrams as replies.
+        using var sending = new Socket(SocketType.Dgram, ProtocolType.Udp);
+
         // Contains each peer whose datagram has arrived. The value is true if that peer has also received a datagram from this
         // node.
         var heard = new Dictionary<string, bool>(StringComparer.Ordinal);
@@ -42,7 +45,7 @@ internal static class UdpExchange
         {
             foreach (var (name, address) in peers)
             {
-                Send(socket, $"{nonce} {self} {(heard.ContainsKey(name) ? Heard : "-")}", new IPEndPoint(address, port));
+                Send(sending, $"{nonce} {self} {(heard.ContainsKey(name) ? Heard : "-")}", new IPEndPoint(address, port));
             }
 
             await Task.Delay(RoundInterval, cancel);

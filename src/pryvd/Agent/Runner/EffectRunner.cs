@@ -654,7 +654,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         var environment = StartRequestBuilder.EnvironmentOf(assignment, _context.Self, _context.Session.Epoch, configuration);
         var target = assignment.Spec.Image is null
             ? new ProbeTarget(
-                () => _context.Self.Bind,
+                () => _context.Self.For(assignment.Spec).Bind,
                 assignment.Ports,
                 environment,
                 environment[InstanceVariables.Data],
@@ -662,7 +662,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 assignment.Spec.User
             )
             : new ProbeTarget(
-                () => _context.Self.Bind,
+                () => _context.Self.For(assignment.Spec).Bind,
                 assignment.Ports,
                 NodeImages.EnvironmentOf(_context.Self.Paths.Version(VersionKey.For(assignment)), environment),
                 "/",

@@ -1,3 +1,5 @@
+using Pryvd.Model.Components;
+
 namespace Pryvd.Model.Networking;
 
 /// <summary>The settings of a cluster's private network.</summary>
@@ -71,4 +73,14 @@ public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
             && length == bytes.Length
             && Convert.ToBase64String(bytes) == text;
     }
+
+    /// <summary>
+    /// Whether a component listens on the node's private address instead of its usual one. The network carries IPv4, which the
+    /// kernel cannot translate to an IPv6 address. A component with a public port keeps the usual address.
+    /// </summary>
+    /// <param name="host">The node's usual address.</param>
+    public static bool ListensOnPrivateAddress(ComponentSpec spec, string host) =>
+        host.Contains(':', StringComparison.Ordinal)
+        && spec.Ports.Any(port => port.Inside is null)
+        && !spec.Ports.Any(port => port.IsPublic);
 }

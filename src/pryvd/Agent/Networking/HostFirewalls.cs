@@ -1,0 +1,60 @@
+using Pryvd.Network;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>
+/// Finds out whether ufw or firewalld would drop the packets that come out of the tunnel. These packets cannot be tested before
+/// the network is on, and by then the old ports are closed.
+/// </summary>
+internal static class HostFirewalls
+{
+    /// <summary>Matches the tunnel and the mirror in the rules of both programs.</summary>
+    private const string Interfaces = Ruleset.InterfacePrefix + "+";
+
+    public const string UfwCommands =
+        $"ufw allow in on {Interfaces} && ufw route allow in on {Interfaces} && ufw route allow out on {Interfaces}";
+
+    public const string FirewalldCommands =
+        $"firewall-cmd --permanent --zone=trusted --add-interface={Interfaces} && firewall-cmd --reload";
+
+    /// <summary>Returns a problem for each active firewall that has no rule for the interfaces.</summary>
+    /// <exception cref="NetworkException">A program could not be run.</exception>
+    public static async Task<List<string>> FindObstaclesAsync(NetworkTools tools, int port, CancellationToken cancel)
+    {
+        var problems = new List<string>();
+        var ufw = await AskAsync(tools, ["ufw", "status", "verbose"], cancel);
+        if (Has(ufw, "Status: active") && !Has(ufw, "allow (incoming)") && !Has(ufw, $" on {Ruleset.InterfacePrefix}"))
+        {
+            problems.Add(Describe("ufw", port, $"ufw allow {port}/udp && {UfwCommands}"));
+        }
+
+        // The command fails if firewalld is not running.
+        var zone = (await AskAsync(tools, ["firewall-cmd", "--get-default-zone"], cancel)).Trim();
+        if (
+            zone is not ("" or "trusted")
+            && !Has(await AskAsync(tools, ["firewall-cmd", "--get-active-zones"], cancel), $" {Ruleset.InterfacePrefix}")
+        )
+        {
+            problems.Add(Describe("firewalld", port, $"firewall-cmd --permanent --add-port={port}/udp && {FirewalldCommands}"));
+        }
+
+        return problems;
+    }
+
+    private static string Describe(string firewall, int port, string commands) =>
+        $"{firewall} must allow UDP port {port} and the interfaces of the private network; run '{commands}'";
+
+    private static bool Has(string output, string text) => output.Contains(text, StringComparison.Ordinal);
+
+    /// <summary>Returns the output of a command, or an empty string if the program is missing or fails.</summary>
+    private static async Task<string> AskAsync(NetworkTools tools, string[] command, CancellationToken cancel)
+    {
+        if (NetworkTools.Find(command[0]) is null)
+        {
+            return "";
+        }
+
+        var (output, error) = await tools.TryAsync(command, cancel);
+        return error is null ? output : "";
+    }
+}
