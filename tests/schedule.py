@@ -94,7 +94,8 @@ def list_groups(assembly):
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
     for name in list_classes(assembly, "Length=Long"):
-        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", LONG_SECONDS))
+        seconds, _ = table.get(name.split(".")[-1] + "-Long", (LONG_SECONDS, ()))
+        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", seconds))
     return groups
 
 

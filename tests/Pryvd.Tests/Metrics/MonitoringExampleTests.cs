@@ -14,6 +14,7 @@ using Pryvd.Tests.Web;
 namespace Pryvd.Tests.Metrics;
 
 /// <summary>V2: examples/monitoring matches the daemon's metrics, and Prometheus accepts both.</summary>
+[Trait("Length", "Slow")]
 public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<WebNode>
 {
     private static readonly string Examples = Path.Combine(Repository.Root, "examples/monitoring");

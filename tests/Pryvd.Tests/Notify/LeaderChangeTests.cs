@@ -24,6 +24,7 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
     public void Dispose() => _web.Dispose();
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_new_leader_repeats_a_notification_only_if_its_delivery_was_not_recorded()
     {
         // The receiver gets the notification, but the leader dies before it sees the response.

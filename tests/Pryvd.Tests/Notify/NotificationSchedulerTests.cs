@@ -78,6 +78,7 @@ public sealed class NotificationSchedulerTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Five_hundred_alerts_cause_only_a_few_short_messages_and_log_entries()
     {
         var scenario = new Scenario();

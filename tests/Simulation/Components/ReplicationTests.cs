@@ -18,6 +18,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
     };
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void No_acknowledged_write_is_lost_whichever_machines_lose_their_power_and_come_back_first()
     {
         var writes = 0L;

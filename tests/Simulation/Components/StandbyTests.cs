@@ -17,6 +17,7 @@ public sealed class StandbyTests
     private const int AfterMs = 8_000;
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void S8_whatever_fails_each_instance_has_one_home_and_a_standby_elsewhere()
     {
         var failovers = 0;
