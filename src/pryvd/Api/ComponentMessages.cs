@@ -91,6 +91,10 @@ internal static class ComponentMessages
                 ? CronSchedule.Next(schedule, state.PastMs(assignment.ScheduleCheckedMs)) ?? 0
                 : 0,
             Note = status is not null && status.Detail == detail ? status.Reason.WordOrEmpty() : "",
+            NewerData =
+                LostHome.IsHomeNodeRemoved(state, assignment)
+                && LostHome.IsLost(state, assignment)
+                && LostHome.HasNewerData(state, assignment),
             Runs =
             {
                 assignment

@@ -146,6 +146,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
                 Instance = decision.Instance.ToString(),
                 Node = desired.NameOf(decision.Node),
                 Reason = decision.Reason,
+                DataOnNode = decision.IsDataOnNode,
             })
         );
         reply.Waits.AddRange(

@@ -23,6 +23,9 @@ public interface IBackupHooks
 [SupportedOSPlatform("linux")]
 public static class BackupProcess
 {
+    /// <summary>The exit code after a backup that was saved, but whose files may have changed while they were read.</summary>
+    public const int InconsistentExitCode = 3;
+
     /// <param name="environment">Reads this process's environment, which holds the task, the repository and its key.</param>
     /// <param name="report">Prints a line.</param>
     /// <param name="hooks">The component's hooks, or null if it has none.</param>
@@ -47,17 +50,24 @@ public static class BackupProcess
             {
                 InheritsEnvironment = true,
             };
+            if (task.Action == BackupTaskSpec.Save)
+            {
+                var writer = new BackupWriter(repository, report) { Now = Now };
+                var (summary, isInconsistent) = await SaveAsync(
+                    writer,
+                    task,
+                    Environment.CurrentDirectory,
+                    hooks,
+                    report,
+                    cancel
+                );
+                report(summary);
+                return isInconsistent ? InconsistentExitCode : 0;
+            }
+
             report(
                 task.Action switch
                 {
-                    BackupTaskSpec.Save => await SaveAsync(
-                        new BackupWriter(repository, report) { Now = Now },
-                        task,
-                        Environment.CurrentDirectory,
-                        hooks,
-                        report,
-                        cancel
-                    ),
                     BackupTaskSpec.Fetch => await new BackupRestorer(repository, report).RunAsync(task.Copy, task.Target, cancel),
                     BackupTaskSpec.Prune => await new BackupPruner(repository)
                     {
@@ -89,7 +99,7 @@ public static class BackupProcess
     /// <summary>
     /// Creates a backup. Waits for the repository lock first, so that the component's writes are not blocked during the wait.
     /// </summary>
-    internal static async Task<string> SaveAsync(
+    internal static async Task<(string Summary, bool IsInconsistent)> SaveAsync(
         BackupWriter writer,
         BackupTaskSpec task,
         string folder,
@@ -105,7 +115,7 @@ public static class BackupProcess
             (var saved, reason) = await new SnapshotBackup(writer, task, folder, hooks.FreezeAsync).RunAsync(cancel);
             if (saved is not null)
             {
-                return saved;
+                return (saved, false);
             }
 
             report($"backing up without a point-in-time snapshot: {reason}");
@@ -113,7 +123,7 @@ public static class BackupProcess
 
         var tagged = task with { Tags = [.. task.Tags, task.IsWritten ? StoredBackup.TornTag : StoredBackup.PointInTimeTag] };
         var summary = await SaveInPlaceAsync(writer, tagged, folder, hooks, cancel);
-        return task.IsWritten ? $"{summary}; {BackupSettings.Torn}: {reason}" : summary;
+        return task.IsWritten ? ($"{summary}; {BackupSettings.Inconsistent}: {reason}", true) : (summary, false);
     }
 
     private static async Task<string> SaveInPlaceAsync(

@@ -131,7 +131,7 @@ internal static class ReportReader
 
     private static WorkResult? Read(WorkReport work) =>
         EnumNames.TryParseWorkState(work.State, out var state)
-            ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage))
+            ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage)) { Code = Clip.To(work.Code, Names.MaxName) }
             : null;
 
     private static bool Differs(StatusRecord status, Assignment assignment, InstanceStatus? recorded) =>

@@ -25,11 +25,8 @@ public sealed partial record BackupSettings
     /// <summary>The key under which the cluster state stores the time of the last scheduled backup.</summary>
     public const string Scheduled = "schedule";
 
-    /// <summary>
-    /// The text that marks a backup as possibly inconsistent because its files changed while they were read. The result message
-    /// of such a backup starts with this text, followed by the reason.
-    /// </summary>
-    public const string Torn = "not of one moment, so it may not open";
+    /// <summary>Describes a backup whose files changed while they were read. Code uses the result code instead.</summary>
+    public const string Inconsistent = "not a point-in-time copy, so it may be inconsistent";
 
     /// <summary>The cluster version that introduced these settings.</summary>
     public const uint Since = 2;

@@ -74,6 +74,9 @@ public sealed record Decision
 
     public required string Reason { get; init; }
 
+    /// <summary>For the action Place, whether the node was chosen because it already has the instance's data.</summary>
+    public bool IsDataOnNode { get; init; }
+
     public required long ComponentVersion { get; init; }
 
     /// <summary>The log index of the assignment's last change, or zero if the instance had no assignment.</summary>

@@ -10,9 +10,6 @@ namespace Pryvd.Planning;
 /// </summary>
 internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 {
-    /// <summary>Text included in the reason for a placement. The CLI searches the reason for this text.</summary>
-    public const string DataOnNodeText = "its data is on node";
-
     private readonly ILookup<InstanceId, NodeSlot> _all = pool
         .All.SelectMany(slot =>
             (input.View.Find(slot.Node.Id)?.Homes.Instances ?? []).Select(instance => (Instance: instance, Slot: slot))

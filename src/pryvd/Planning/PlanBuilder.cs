@@ -285,8 +285,9 @@ internal sealed class PlanBuilder
                 placement.IsWithoutData
                     ? $"no node has the instance's data folder; the instance waits on node {home.Node.Name} until its "
                         + "standby or a backup is restored"
-                    : $"{ExistingHomes.DataOnNodeText} {home.Node.Name}, and it continues with that data"
+                    : $"{LegacyPhrases.DataOnNode} {home.Node.Name}, and it continues with that data"
             );
+            _decisions[^1] = _decisions[^1] with { IsDataOnNode = !placement.IsWithoutData };
             return true;
         }
 

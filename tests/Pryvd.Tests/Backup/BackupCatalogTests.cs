@@ -408,6 +408,31 @@ public sealed class BackupCatalogTests : IDisposable
         Assert.Empty(await new BackupCatalog(Open()).ListAsync(default));
     }
 
+    [ResticFact]
+    public async Task The_exit_code_reports_a_backup_of_files_that_were_being_written()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >one");
+        var request = new BackupTaskSpec
+        {
+            Action = BackupTaskSpec.Save,
+            Subject = "core/1",
+            Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+            Paths = [Home],
+            Options = ["--repo", _folder.In("place")],
+            IsWritten = true,
+        };
+        var environment = new Dictionary<string, string>
+        {
+            [BackupTaskSpec.Variable] = request.ToJson(),
+            [Repository.KeyVariable] = "right",
+        };
+
+        var exitCode = await BackupProcess.RunAsync(environment.GetValueOrDefault, _progress.Add, hooks: null, default);
+
+        Assert.Equal(BackupProcess.InconsistentExitCode, exitCode);
+    }
+
     /// <summary>Retention uses the timestamps of backups, so a wrong clock could make it delete the newest one.</summary>
     [ResticFact]
     public async Task A_backup_has_the_cluster_s_time_whatever_the_clock_of_its_machine_says()

@@ -452,6 +452,9 @@ public sealed partial class AgentCore
             failed.Instance,
             failed.Generation,
             new FolderStatus(stage, Clip(failed.Reason), failures, _nowMs + Backoff.Delay(failures, 1_000, 60_000))
+            {
+                ReasonCode = failed.ReasonCode,
+            }
         );
     }
 

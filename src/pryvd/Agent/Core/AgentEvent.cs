@@ -90,7 +90,10 @@ public abstract record AgentEvent
     /// <param name="DataLost">
     /// True if the data folder was created earlier, but the marker file that identifies the folder is now missing (invariant 11).
     /// </param>
-    public sealed record FolderFailed(InstanceId Instance, long Generation, string Reason, bool DataLost) : AgentEvent;
+    public sealed record FolderFailed(InstanceId Instance, long Generation, string Reason, bool DataLost) : AgentEvent
+    {
+        public StatusReason ReasonCode { get; init; }
+    }
 
     /// <summary>An operator replaced or reset the instance's data, so the data folder is checked again immediately.</summary>
     public sealed record FolderChanged(InstanceId Instance) : AgentEvent;

@@ -259,6 +259,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
 public sealed record FolderStatus(FolderStage Stage, string Reason, int Failures, long RecheckAtMs)
 {
     public static readonly FolderStatus Unknown = new(FolderStage.Unknown, "", 0, 0);
+
+    public StatusReason ReasonCode { get; init; }
 }
 
 public enum FolderStage

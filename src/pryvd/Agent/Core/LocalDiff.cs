@@ -503,7 +503,10 @@ public static class LocalDiff
                 InstanceState.Failed,
                 folder.Reason,
                 folder.RecheckAtMs
-            ),
+            ) with
+            {
+                ReasonCode = folder.ReasonCode,
+            },
             _ => LocalStep.Wait.With(LocalAction.CreateFolder),
         };
 

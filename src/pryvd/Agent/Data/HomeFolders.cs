@@ -10,6 +10,9 @@ namespace Pryvd.Agent.Data;
 /// <summary>An instance's data folder was created earlier, but its marker file is now missing.</summary>
 internal sealed class DataLostException(string message) : Exception(message);
 
+/// <summary>A take-over has not finished copying data into an instance's data folder.</summary>
+internal sealed class AwaitingTakeOverException(string message) : IOException(message);
+
 /// <summary>
 /// Manages the data folders of instances. A persistent folder (home) is created only if the assignment states that the instance
 /// has never had one. This class never deletes persistent folders. A scratch folder is created and deleted with its instance.
@@ -220,9 +223,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
     private static string? FindDataError(Assignment assignment, string folder, HomeMarker? marker)
     {
-        if (marker is { FilledBy: { } filling })
+        if (marker is { FilledBy: not null })
         {
-            return $"{folder} does not have all its data yet: {filling}.";
+            return $"{folder} does not have all its data yet: {StatusReasons.AwaitingTakeOver}.";
         }
 
         if (marker is not null && marker.IsHomeOf(assignment))
@@ -308,7 +311,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if (marker?.FilledBy is not null)
         {
-            throw new IOException(FindDataError(assignment, folder, marker));
+            throw new AwaitingTakeOverException(FindDataError(assignment, folder, marker)!);
         }
 
         if (marker is { Generation: HomeMarker.NoAssignmentYet })

@@ -103,6 +103,7 @@ internal sealed record AgentContext
                     Id = result.Id,
                     State = result.State.Word(),
                     Detail = result.Detail,
+                    Code = result.Code,
                 })
         );
         report.Restarts.Add(Restarts.Reports());

@@ -390,7 +390,10 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, failure.Message, false);
+            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, failure.Message, false)
+            {
+                ReasonCode = failure is AwaitingTakeOverException ? StatusReason.AwaitingTakeOver : StatusReason.None,
+            };
         }
     }
 

@@ -59,6 +59,7 @@ internal static class PartStates
                     ? StatusReason.Done.Word()
                     : (runtime.Status?.State ?? InstanceState.Pending).Word(),
             Detail = runtime.Status?.Detail ?? "",
+            Note = runtime.Status?.ReasonCode.WordOrEmpty() ?? "",
             SinceMs = sinceBootMs > 0 ? bootedMs + sinceBootMs : 0,
             Restarts = runtime.Crashes.Failures,
             Memory = usage is { Memory: var bytes } && double.IsFinite(bytes) ? (long)bytes : 0,

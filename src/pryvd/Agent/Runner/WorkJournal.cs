@@ -20,7 +20,7 @@ internal sealed partial class WorkJournal(LocalStore store)
 
     /// <summary>A job step that this node has started.</summary>
     /// <param name="Boot">Boot id of the machine.</param>
-    public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail);
+    public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail, string Code = "");
 
     /// <summary>
     /// Ids of the job steps that are currently assigned to this node. The journal always keeps the entries for these steps, so
@@ -41,7 +41,7 @@ internal sealed partial class WorkJournal(LocalStore store)
             .For(state, self)
             .Select(item => Find(item.Work.Id))
             .OfType<StartedWork>()
-            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail));
+            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail) { Code = entry.Code });
 
     /// <summary>Stores an entry durably. The oldest entries are dropped long after their jobs have finished.</summary>
     public void Put(StartedWork work)

@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Verbs;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Client;
@@ -163,13 +164,17 @@ internal sealed class LostInstances(Call call)
     /// </summary>
     private static bool IsLost(Instance instance) => instance is { State: Lost, Role: not "follower" };
 
+    /// <summary>Whether the instance's node was removed, and another node may have data newer than the last backup.</summary>
+    public static bool HasNewerData(Instance instance) =>
+        instance.HasNewerData ? instance.NewerData : LegacyPhrases.SaysNewerData(instance.Detail);
+
     /// <summary>
     /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned about
     /// newer data, because a standby that holds such data is discarded soon after a restore.
     /// </summary>
     private static string? DescribeNewerData(Call call, Instance instance)
     {
-        if (LostHome.HasNewerData(instance.Detail))
+        if (HasNewerData(instance))
         {
             return instance.Detail;
         }

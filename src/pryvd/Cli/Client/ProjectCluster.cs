@@ -3,9 +3,9 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Operations.Work;
-using Pryvd.Planning;
 
 namespace Pryvd.Cli.Client;
 
@@ -45,7 +45,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
                 plan.Decisions.Any(decision =>
                     decision.Instance == $"{component}/0"
                     && decision.Node == node
-                    && decision.Reason.Contains(ExistingHomes.DataOnNodeText, StringComparison.Ordinal)
+                    && (decision.HasDataOnNode ? decision.DataOnNode : LegacyPhrases.SaysDataOnNode(decision.Reason))
                 )
             )
             {
@@ -100,7 +100,10 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         // Wait until the cluster no longer shows the status from before the restart.
         for (
             var end = Deadline.In(FailureTimeout);
-            !end.IsExpired && (await ComponentChange.Get(call, component)).Instances.Any(IsFilling);
+            !end.IsExpired
+                && (await ComponentChange.Get(call, component)).Instances.Any(instance =>
+                    AwaitsData(instance.Note, instance.Detail)
+                );
 
         )
         {
@@ -108,7 +111,11 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         }
     }
 
-    private static bool IsFilling(Instance instance) => instance.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal);
+    /// <summary>Whether an instance or a part waits for the project's data. Release 0.4 sends only the text.</summary>
+    private static bool AwaitsData(string note, string detail) =>
+        note.Length > 0
+            ? note == StatusReason.AwaitingTakeOver.Word()
+            : LegacyStatusText.Decode(detail) == StatusReason.AwaitingTakeOver;
 
     /// <summary>Waits until the instance has everything it needs to start, except for the compose project's data.</summary>
     private async Task UntilReadyAsync()
@@ -125,24 +132,19 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
                 call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options)
             );
             instance = reply.Component.Instances.FirstOrDefault();
-            List<(string State, string Detail)> processes = instance switch
+            List<(string State, bool AwaitsData)> processes = instance switch
             {
                 null => [],
-                { PartStates.Count: 0 } => [(instance.State, instance.Detail)],
-                _ => [.. instance.PartStates.Select(part => (part.State, part.Detail))],
+                { PartStates.Count: 0 } => [(instance.State, AwaitsData(instance.Note, instance.Detail))],
+                _ => [.. instance.PartStates.Select(part => (part.State, AwaitsData(part.Note, part.Detail)))],
             };
-            if (
-                processes.Count > 0
-                && processes.TrueForAll(process => process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal))
-            )
+            if (processes.Count > 0 && processes.TrueForAll(process => process.AwaitsData))
             {
                 return;
             }
 
             // Give up only after a process has been failing for a while, because its next start may succeed.
-            failing = processes.Exists(process =>
-                process.State == Failed && !process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)
-            )
+            failing = processes.Exists(process => process.State == Failed && !process.AwaitsData)
                 ? failing ?? Deadline.In(FailureTimeout)
                 : null;
         }

@@ -56,9 +56,7 @@ internal sealed class StrandedHomes
                 ? null
                 : (await Pages.All(DaemonCall!, new ListComponentsRequest()))
                     .Components.SelectMany(component => component.Instances)
-                    .FirstOrDefault(instance =>
-                        LostHome.HasNewerData(instance.Detail) && Lost.Any(lost => lost.Id == instance.Id)
-                    );
+                    .FirstOrDefault(instance => LostInstances.HasNewerData(instance) && Lost.Any(lost => lost.Id == instance.Id));
         return recoverable is null
             ? FromBackup
             : $" {recoverable.Id} has no data now: {recoverable.Detail}.{(Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "")}";

@@ -51,7 +51,7 @@ internal static class BackupList
                     call.Output.Time(copy.Time.ToUnixTimeMilliseconds()),
                     copy.Node,
                     copy.Cluster,
-                    copy.IsPointInTime == false ? BackupSettings.Torn : ""
+                    copy.IsPointInTime == false ? BackupSettings.Inconsistent : ""
                 );
             }
 

@@ -3,10 +3,13 @@ namespace Pryvd.Model.Components;
 /// <summary>
 /// Converts between status reason codes and the fixed phrases that older nodes search for in the status text. Statuses had no
 /// reason code before command set version 5. The phrases are part of the stored format of releases 0.1 to 0.4 and must never
-/// change. No other class uses them.
+/// change.
 /// </summary>
 public static class LegacyStatusText
 {
+    /// <summary>Also stored in the marker file of a data folder, from where release 0.4 copies it into the status.</summary>
+    public const string AwaitingTakeOver = "'pryvd component take-over' copies it, or has given it up";
+
     private const string OutdatedFile = "could not be made anew, and stays as it was";
     private const string TemplateLimit = "its template does more than it may: ";
     private const string CannotRestart = "it could not be started again: ";
@@ -26,6 +29,7 @@ public static class LegacyStatusText
         (StatusReasons.HasRemovedUsers, UsersRemain),
         (StatusReasons.FailedPermanently, VersionFailed),
         (StatusReasons.PortTaken, PortTaken),
+        (StatusReasons.AwaitingTakeOver, AwaitingTakeOver),
     ];
 
     /// <summary>Rewrites a status text so that nodes of release 0.4 can detect the status reason in it.</summary>
@@ -73,6 +77,11 @@ public static class LegacyStatusText
         if (detail.Contains(PortTaken, StringComparison.Ordinal))
         {
             return StatusReason.PortTaken;
+        }
+
+        if (detail.Contains(AwaitingTakeOver, StringComparison.Ordinal))
+        {
+            return StatusReason.AwaitingTakeOver;
         }
 
         if (detail.EndsWith(Releasing, StringComparison.Ordinal))

@@ -14,9 +14,6 @@ public static class LostHome
     /// </summary>
     public const string Homes = "homes/";
 
-    private const string PreviousCopyPhrase = "still has it as it was when it moved away";
-    private const string StandbyPhrase = "lets it go on with its standby on node";
-
     /// <summary>
     /// Returns true if the instance's data was on a node that was removed from the cluster. Returns false for a follower, because
     /// it can copy the data from its primary again.
@@ -47,11 +44,6 @@ public static class LostHome
         $"its data was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed from the cluster. {PreviousCopyAdvice(state, assignment)}{StandbyAdvice(state, assignment)}'pryvd backup restore {assignment.Instance.First}' restores its last backup on another node, "
         + $"'pryvd component adopt {assignment.Instance} --from NODE:/FOLDER' uses a folder that has its data, and 'pryvd component forget-data {assignment.Instance}' starts it empty";
 
-    /// <summary>Returns true if a text from <see cref="Explain"/> mentions data that is newer than the last backup.</summary>
-    public static bool HasNewerData(string explanation) =>
-        explanation.Contains(PreviousCopyPhrase, StringComparison.Ordinal)
-        || explanation.Contains(StandbyPhrase, StringComparison.Ordinal);
-
     /// <summary>Returns true if data newer than the last backup may exist.</summary>
     public static bool HasNewerData(ClusterState state, Assignment assignment) =>
         PreviousCopyAdvice(state, assignment).Length > 0 || StandbyNodeOf(state, assignment) is not null;
@@ -71,7 +63,7 @@ public static class LostHome
             state.TimeMs - state.PastMs(job.ChangedMs) < (job.Get(Job.Keep) ?? DefaultRetentionMs)
             || IsStillRetained(state, assignment, job, node)
         )
-            ? $"Node {node.Name} {PreviousCopyPhrase}: 'pryvd component adopt {assignment.Instance} --from {node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
+            ? $"Node {node.Name} {LegacyPhrases.PreviousCopy}: 'pryvd component adopt {assignment.Instance} --from {node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
             : "";
 
     /// <summary>
@@ -86,7 +78,7 @@ public static class LostHome
 
     private static string StandbyAdvice(ClusterState state, Assignment assignment) =>
         StandbyNodeOf(state, assignment) is { } node
-            ? $"'pryvd component failover {assignment.Instance}' {StandbyPhrase} {node.Name}, "
+            ? $"'pryvd component failover {assignment.Instance}' {LegacyPhrases.Standby} {node.Name}, "
             : "";
 
     private static bool ReportsDataLost(ClusterState state, Assignment assignment) =>

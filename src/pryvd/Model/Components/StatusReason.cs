@@ -63,4 +63,7 @@ public enum StatusReason
 
     /// <summary>The instance keeps its previous configuration, because the reload after a change of its files failed.</summary>
     ReloadFailed,
+
+    /// <summary>The instance cannot start, because a take-over has not finished copying its data.</summary>
+    AwaitingTakeOver,
 }

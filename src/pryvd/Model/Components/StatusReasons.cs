@@ -28,6 +28,8 @@ public static class StatusReasons
     /// <summary>Message fragment that goes between the port number and the name of the process that uses the port.</summary>
     public const string PortTaken = "was assigned by the cluster, but is in use by";
 
+    public const string AwaitingTakeOver = "'pryvd component take-over' is still copying the data, or has failed";
+
     /// <summary>Returns the status text for a reason that needs no additional information.</summary>
     public static string Sentence(this StatusReason reason) =>
         reason switch

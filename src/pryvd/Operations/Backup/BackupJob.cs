@@ -30,7 +30,7 @@ public static class BackupJob
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
-    private const char TornResult = 't';
+    private const char InconsistentResult = 't';
     private const char FailedResult = 'f';
     private const string ReasonNotKept =
         "the reason was not recorded, because too many backups had problems; 'pryvd backup create' retries the backup";
@@ -233,9 +233,9 @@ public static class BackupJob
             : input.ResultOf(work) switch
             {
                 { State: WorkState.Done } result => Next(
-                    RecordInconsistency(job, name, result.Detail),
+                    RecordInconsistency(job, name, result),
                     at,
-                    IsTorn(result) ? TornResult : SavedResult,
+                    IsInconsistent(result) ? InconsistentResult : SavedResult,
                     $"saved {DisplayName(name)}: {result.Detail}"
                 ) with
                 {
@@ -310,9 +310,9 @@ public static class BackupJob
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (result != FailedResult && seen.Add(name) && result == TornResult)
+                if (result != FailedResult && seen.Add(name) && result == InconsistentResult)
                 {
-                    yield return TornLineOf(job, name) ?? $"{name} is {BackupSettings.Torn}";
+                    yield return InconsistencyOf(job, name) ?? $"{name} is {BackupSettings.Inconsistent}";
                 }
             }
         }
@@ -340,19 +340,21 @@ public static class BackupJob
         }
     }
 
-    /// <summary>Records a warning in the job if the result says that the backup may be inconsistent.</summary>
-    private static Job RecordInconsistency(Job job, string name, string detail) =>
-        detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
-            ? job.With(
-                Inconsistent,
-                Clip.To(
-                    $"{job.Get(Inconsistent)}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'),
-                    MaxFailuresLength
-                )
-            )
-            : job;
+    /// <summary>Records a warning in the job if the backup may be inconsistent.</summary>
+    private static Job RecordInconsistency(Job job, string name, WorkResult result)
+    {
+        if (!IsInconsistent(result))
+        {
+            return job;
+        }
 
-    private static bool IsTorn(WorkResult result) => result.Detail.Contains(BackupSettings.Torn, StringComparison.Ordinal);
+        // The warning omits the size and the id of the backup, which precede the explanation.
+        var explanation = result.Detail.Split("; ", 2)[^1].ReplaceLineEndings(" ");
+        return job.With(Inconsistent, Clip.To($"{job.Get(Inconsistent)}\n{name} is {explanation}".Trim('\n'), MaxFailuresLength));
+    }
+
+    private static bool IsInconsistent(WorkResult result) =>
+        result.Code == WorkResult.InconsistentBackup || LegacyPhrases.SaysInconsistentBackup(result.Detail);
 
     /// <summary>
     /// Returns one result character per finished item. Leaders before version 0.5 record only the failure reasons, so missing
@@ -373,7 +375,7 @@ public static class BackupJob
                 name switch
                 {
                     _ when FailureOf(job, name) is not null => FailedResult,
-                    _ when TornLineOf(job, name) is not null => TornResult,
+                    _ when InconsistencyOf(job, name) is not null => InconsistentResult,
                     _ => SavedResult,
                 }
             );
@@ -387,7 +389,7 @@ public static class BackupJob
             .Find(Lines(job, Failures), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))
             ?[(DisplayName(name).Length + 2)..];
 
-    private static string? TornLineOf(Job job, string name) =>
+    private static string? InconsistencyOf(Job job, string name) =>
         Array.Find(Lines(job, Inconsistent), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
 
     private static string[] Lines(Job job, JobField<string> field) =>

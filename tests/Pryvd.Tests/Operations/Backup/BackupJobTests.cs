@@ -93,17 +93,18 @@ public sealed class BackupJobTests
     }
 
     /// <summary>The warning stays until a consistent backup replaces the inconsistent one.</summary>
-    [Fact]
-    public void An_inconsistent_backup_is_reported_in_the_job_and_in_the_status()
+    [Theory]
+    [InlineData(WorkResult.InconsistentBackup, "described in any words: there is no room")]
+    [InlineData("", "not of one moment, so it may not open: there is no room")]
+    public void An_inconsistent_backup_is_reported_in_the_job_and_in_the_status(string code, string warning)
     {
-        const string torn = "not of one moment, so it may not open: there is no room";
         StartBackup();
-        CompleteSave("core/0", $"1 KiB, as backup 1234; {torn}");
+        CompleteSave("core/0", $"1 KiB, as backup 1234; {warning}", code: code);
         CompleteSave("core/1");
         CompleteSave("core/2");
         RunToEnd();
-        Assert.Equal((JobState.Done, $"saved core/0, core/1, core/2; core/0 is {torn}"), (Job.State, Job.Message));
-        Assert.Equal([$"core/0 is {torn}"], BackupJob.InconsistentBackups(_records.State));
+        Assert.Equal((JobState.Done, $"saved core/0, core/1, core/2; core/0 is {warning}"), (Job.State, Job.Message));
+        Assert.Equal([$"core/0 is {warning}"], BackupJob.InconsistentBackups(_records.State));
 
         Assert.Equal("ok", Start(BackupJob.Create(_records.State, ["core/0"])));
         CompleteSave("core/0");
@@ -146,7 +147,7 @@ public sealed class BackupJobTests
 
     /// <summary>Steps the job until it is saving the named instance, then completes that work.</summary>
     /// <returns>The job as it was during the save.</returns>
-    private Job CompleteSave(string name, string detail = "1 KiB", WorkState state = WorkState.Done)
+    private Job CompleteSave(string name, string detail = "1 KiB", WorkState state = WorkState.Done, string code = "")
     {
         for (var steps = 0; Job.Work is null || _results.ContainsKey(Job.Work.Id); steps++)
         {
@@ -155,7 +156,7 @@ public sealed class BackupJobTests
         }
 
         Assert.Equal(name, Job.Work.Command);
-        _results[Job.Work.Id] = new WorkResult(Job.Work.Id, state, detail);
+        _results[Job.Work.Id] = new WorkResult(Job.Work.Id, state, detail) { Code = code };
         return Job;
     }
 

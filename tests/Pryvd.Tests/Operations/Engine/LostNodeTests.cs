@@ -67,7 +67,11 @@ public sealed class LostNodeTests
         Until(job => !job.IsOpen);
         Assert.Equal(JobState.Failed, Job.State);
         Assert.Contains("'pryvd component adopt core/0 --from n1:homes/core/0.moved-1'", Job.Message, StringComparison.Ordinal);
-        Assert.True(LostHome.HasNewerData(LostHome.Explain(_records.State, Core)));
+        var shown = Pryvd.Api.ComponentMessages.ToProto(_records.State, Core);
+        Assert.True(shown.NewerData);
+
+        // The CLI of release 0.4 has only the text.
+        Assert.True(LegacyPhrases.SaysNewerData(shown.Detail));
     }
 
     /// <summary>The copy is retained for a day, or longer if its node reports so. A later backup supersedes it.</summary>

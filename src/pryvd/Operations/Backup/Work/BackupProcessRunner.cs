@@ -1,6 +1,7 @@
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -81,6 +82,14 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         if (lastLine.Length == 0)
         {
             return JobProcess.DescribeOrThrow(exit);
+        }
+
+        if (exit.ExitCode == BackupProcess.InconsistentExitCode)
+        {
+            request.ResultCode = WorkResult.InconsistentBackup;
+            return State.Cluster is { ClusterVersion: >= CommandVersions.Fifth }
+                ? lastLine
+                : lastLine.Replace(BackupSettings.Inconsistent, LegacyPhrases.InconsistentBackup, StringComparison.Ordinal);
         }
 
         return exit.ExitCode == 0 ? lastLine : throw new WorkException(lastLine);

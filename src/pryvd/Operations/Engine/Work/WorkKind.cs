@@ -20,4 +20,8 @@ internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationTok
 /// <param name="IsAfterBoot">Whether the machine has rebooted since the task was started.</param>
 /// <param name="Shutdown">Cancelled when the daemon stops. A task that must finish even if its job is cancelled uses only this
 /// token.</param>
-internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool IsAfterBoot, CancellationToken Shutdown);
+internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool IsAfterBoot, CancellationToken Shutdown)
+{
+    /// <summary>Set by the task, and reported with its result as <see cref="WorkResult.Code"/>.</summary>
+    public string ResultCode { get; set; } = "";
+}

@@ -65,18 +65,11 @@ internal sealed class WorkRunner(
             var recorded = memory.Find(work.Id);
             if (await find(job, work) is { } currentJob)
             {
-                await PersistAsync(work, WorkState.Running, recorded?.Detail ?? "", shutdown);
-                var (state, detail) = await DoAsync(
-                    new WorkRequest(
-                        currentJob,
-                        work,
-                        recorded is not null,
-                        recorded is not null && recorded.Boot != bootId,
-                        shutdown
-                    ),
-                    lifetime.Token
-                );
-                await PersistAsync(work, state, detail, shutdown);
+                await PersistAsync(work, WorkState.Running, recorded?.Detail ?? "", code: "", shutdown);
+                var isAfterBoot = recorded is not null && recorded.Boot != bootId;
+                var request = new WorkRequest(currentJob, work, recorded is not null, isAfterBoot, shutdown);
+                var (state, detail) = await DoAsync(request, lifetime.Token);
+                await PersistAsync(work, state, detail, request.ResultCode, shutdown);
                 await (KindOf(work)?.After(shutdown) ?? Task.CompletedTask);
             }
         }
@@ -132,13 +125,14 @@ internal sealed class WorkRunner(
     /// Records a job task's state on disk, together with the machine's boot id from when the task first started. A failed write
     /// is retried until it succeeds, for example after disk space is freed.
     /// </summary>
-    private async Task PersistAsync(JobWork work, WorkState state, string detail, CancellationToken shutdown)
+    private async Task PersistAsync(JobWork work, WorkState state, string detail, string code, CancellationToken shutdown)
     {
         var next = new WorkJournal.StartedWork(
             work.Id,
             memory.Find(work.Id)?.Boot ?? bootId,
             state,
-            Clip.To(detail, Job.MaxMessage)
+            Clip.To(detail, Job.MaxMessage),
+            code
         );
         while (next != memory.Find(work.Id))
         {

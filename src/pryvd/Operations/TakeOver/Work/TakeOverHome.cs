@@ -12,12 +12,6 @@ namespace Pryvd.Operations.Work;
 /// <param name="clusterId">The cluster that the node belongs to.</param>
 internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceId instance)
 {
-    /// <summary>
-    /// The status message that explains why the instance cannot start yet. It is shown to the operator. The CLI also searches for
-    /// this text while it waits.
-    /// </summary>
-    public const string Filling = "'pryvd component take-over' copies it, or has given it up";
-
     public string Folder => paths.Home(instance);
 
     /// <summary>Whether the data folder exists and its marker file blocks the instance from starting.</summary>
@@ -42,7 +36,10 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
         DurableFile.CreateFolder(paths.Homes);
         DurableFile.CreateFolder(Path.GetDirectoryName(Folder)!);
         DurableFile.CreateFolder(Folder);
-        new HomeMarker(clusterId, instance.ToString(), HomeMarker.NoAssignmentYet, now) { FilledBy = Filling }.Write(Folder);
+        new HomeMarker(clusterId, instance.ToString(), HomeMarker.NoAssignmentYet, now)
+        {
+            FilledBy = LegacyStatusText.AwaitingTakeOver,
+        }.Write(Folder);
     }
 
     /// <summary>Allows the instance to start, once all data has arrived.</summary>
@@ -55,7 +52,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
     {
         if (Directory.Exists(Folder) && HomeMarker.Read(Folder) is { } marker)
         {
-            (marker with { FilledBy = Filling }).Write(Folder);
+            (marker with { FilledBy = LegacyStatusText.AwaitingTakeOver }).Write(Folder);
         }
     }
 
