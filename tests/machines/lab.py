@@ -26,7 +26,7 @@ class Failed(AssertionError):
     """A command in a machine exited with an unexpected code."""
 
 
-def until(what, condition, patience=30.0):
+def until(what, condition, patience=30.0, pace=PACE):
     """Waits until the condition returns a true value, and returns that value. A failed probe is retried."""
     deadline = time.monotonic() + patience
     last = None
@@ -36,7 +36,7 @@ def until(what, condition, patience=30.0):
                 return found
         except (Failed, subprocess.SubprocessError) as failure:
             last = failure  # Reported below on timeout.
-        time.sleep(PACE)
+        time.sleep(pace)
     raise AssertionError(f"timed out after {patience} s waiting until {what}" + (f"; last error: {last}" if last else ""))
 
 
@@ -70,6 +70,11 @@ class Machine:
             part.mkdir()
         layers = f"lowerdir={lab.tree},upperdir={written / 'upper'},workdir={written / 'work'}"
         subprocess.run(["mount", "-t", "overlay", "overlay", "-o", layers, self.root], check=True)
+        if lab.shared:
+            inside = self.root / lab.shared.lstrip("/")
+            inside.mkdir(parents=True)
+            subprocess.run(["mount", "--bind", lab.folder / "shared", inside], check=True)
+        self._cgroups = lab.cgroups
         self.write("/etc/hostname", self.name + "\n")
         self.write("/etc/machine-id", "")
         self.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"10.77.0.{i} n{i}\n" for i in range(1, 10)))
@@ -90,7 +95,7 @@ class Machine:
         return f"/proc/{self._leader}/root/run/pryvd/pryvd.sock"
 
     def boot(self):
-        line = subprocess.run([HERE / "machine.sh", "boot", self.root, self._namespace], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+        line = subprocess.run([HERE / "machine.sh", "boot", self.root, self._namespace, self._cgroups], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
         self._nspawn, self._leader = map(int, line.split())
 
     def power_off(self):
@@ -220,13 +225,16 @@ class Lab:
 
     _made = 0
 
-    def __init__(self, machines, disk=0, tree="tree"):
+    def __init__(self, machines, disk=0, tree="tree", cgroups="host", shared=None):
         """`disk` is the size of each machine's writable disk in MiB; 0 uses the host's disk without a limit.
-        `tree` is "bare" for the machines of bare.sh."""
+        `tree` is "bare" for the machines of bare.sh. `cgroups` is "v2" for control groups of version 2 alone.
+        `shared` is the path of a folder that all machines mount."""
+        self.cgroups, self.shared = cgroups, shared
         self.tree = OUT / tree
         Lab._made += 1
         self.prefix = f"pm{os.getpid()}x{Lab._made}"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pryvd-machines-", dir=OUT))
+        (self.folder / "shared").mkdir()
         self._count = machines
         self.machines = []
         subprocess.run(["bash", NET, "up", self.prefix, str(machines)], check=True)

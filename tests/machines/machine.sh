@@ -1,21 +1,23 @@
 #!/bin/bash
 # Runs a machine with systemd as PID 1 on a Debian tree, in its own network namespace.
-#   machine.sh tree TREE           creates the tree if it is missing; takes about a minute
-#   machine.sh boot ROOT NS        boots the files in ROOT in namespace NS; prints the pids of systemd-nspawn and of the machine's PID 1
+#   machine.sh tree TREE [SUITE]   creates the tree if it is missing, by default of the host's release; takes about a minute
+#   machine.sh boot ROOT NS [v2]   boots the files in ROOT in namespace NS; prints the pids of systemd-nspawn and of the machine's PID 1.
+#                                  With v2, the machine has only control groups of version 2, whatever the host has.
 #   machine.sh forget NS           removes the control groups that a stopped machine left on the host
 set -eu
 verb=$1
 shift
 
 tree() {
-  local tree=$1 mirror suite
+  local tree=$1 suite=$2 mirror
   [ ! -e "$tree/.complete" ] || [ ! -e "$tree/usr/bin/restic" ] || return 0
   # shellcheck source=/dev/null # provided by the host
-  suite=$(. /etc/os-release && echo "${VERSION_CODENAME:-bookworm}")
+  [ -n "$suite" ] || suite=$(. /etc/os-release && echo "${VERSION_CODENAME:-bookworm}")
   mirror=$(cat /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources 2>/dev/null | sed -n 's/^URIs: *\(http[^ ]*\).*/\1/p; s/^deb \(\[[^]]*\] \)\{0,1\}\(http[^ ]*\) .*/\2/p' | head -n1)
   rm -rf "$tree"
   mkdir -p "$(dirname "$tree")"
-  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,procps,libsqlite3-0,libssl3,libstdc++6,rsync,restic "$suite" "$tree" "${mirror:-http://deb.debian.org/debian}" >&2
+  # The name of the OpenSSL library depends on the release; rsync brings it.
+  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,procps,libsqlite3-0,libstdc++6,rsync,restic "$suite" "$tree" "${mirror:-http://deb.debian.org/debian}" >&2
   rm -rf "$tree"/var/cache/apt/archives/*.deb
   # These units are useless without a console and Internet access.
   chroot "$tree" systemctl mask -q console-getty.service systemd-logind.service apt-daily.timer apt-daily-upgrade.timer
@@ -25,7 +27,7 @@ tree() {
 inside() { nsenter -t "$1" -m -u -i -p -n -C -r -w "${@:2}"; }
 
 boot() {
-  local root=$1 ns=$2 nspawn leader
+  local root=$1 ns=$2 cgroups=$3 nspawn leader
   # Give the machine its own cgroups. Otherwise its systemd would manage those of the host.
   for hierarchy in systemd unified memory; do
     [ ! -d "/sys/fs/cgroup/$hierarchy" ] || mkdir -p "/sys/fs/cgroup/$hierarchy/$ns"
@@ -36,6 +38,7 @@ boot() {
     done
     # Containers and the private network change the settings of the network namespace, which belongs to this machine alone.
     export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
+    [ "$cgroups" != v2 ] || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
     exec setsid systemd-nspawn -q -D "$root" -M "$ns" --boot --register=no --keep-unit --console=pipe --resolv-conf=off --timezone=off --system-call-filter=@keyring \
       --capability=CAP_NET_ADMIN \
       --network-namespace-path="/run/netns/$ns" >"$root.console" 2>&1 </dev/null
@@ -62,7 +65,7 @@ forget() {
 }
 
 case $verb in
-  tree) tree "$1" ;;
-  boot) boot "$1" "$2" ;;
+  tree) tree "$1" "${2:-}" ;;
+  boot) boot "$1" "$2" "${3:-}" ;;
   forget) forget "$1" ;;
 esac
