@@ -23,7 +23,8 @@ put 644 "$common/pryvd.sysusers" /usr/lib/sysusers.d/pryvd.conf
 put 644 "$common/pryvd.tmpfiles" /usr/lib/tmpfiles.d/pryvd.conf
 put 644 "$common/pryvd.yaml" /etc/pryvd/pryvd.yaml
 for page in first-day storage deploying network glossary components daily data copies import https metrics alerts recovery operating \
-    dashboard access nodes logs notifications variables settings upgrading maintenance users jobs backups uninstalling contexts api limits; do
+    dashboard access nodes logs notifications variables settings upgrading maintenance users jobs backups uninstalling contexts api limits \
+    versions; do
     put 644 "$here/../docs/$page.md" "/usr/share/doc/pryvd/$page.md"
 done
 # The manual refers to these examples. Only the listed files are copied, which excludes build output and local files.
