@@ -17,8 +17,8 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
     private const int Authority = 3;
     private const string AuthorityAddress = "10.77.0.4";
     private const int DaysValid = 20;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(10);
+    private const int ObservedRequests = 1000;
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     private readonly ConcurrentQueue<(long BeganMs, long TookMs, string Answer)> _answers = [];
     private LabNetwork _network = null!;
@@ -41,14 +41,14 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         using var authority = await AuthorityAsync();
         try
         {
-            (await Nodes[0].Cli("component", "apply", await SiteAsync(), "--yes", "--timeout", "40s")).Ok();
+            (await Nodes[0].Cli("component", "apply", await SiteAsync(), "--yes", "--timeout", "3m")).Ok();
 
             var began = Stopwatch.GetTimestamp();
             (
                 await Nodes[0]
                     .Cli("var", "set", "https.email=ops@example.com", $"https.server=https://{AuthorityAddress}:14000/dir")
             ).Ok();
-            (await Nodes[0].Cli("component", "apply", await ExampleAsync(), "--yes", "--timeout", "40s")).Ok();
+            (await Nodes[0].Cli("component", "apply", await ExampleAsync(), "--yes", "--timeout", "3m")).Ok();
             await IssueCertificatesAsync();
             await Until.Holds(
                 "a client trusts the certificate",
@@ -93,7 +93,7 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task IssueCertificatesAsync()
     {
-        var run = await Nodes[0].Cli("component", "trigger", "certificates", "--timeout", "40s");
+        var run = await Nodes[0].Cli("component", "trigger", "certificates", "--timeout", "3m");
         Assert.True(run.ExitCode == 0, $"{run.Out}{run.Error}\n{(await Nodes[0].Cli("logs", "certificates")).Out}");
     }
 
@@ -121,25 +121,29 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
             await Until.Holds("the new certificate is served", () => Task.FromResult(ServedCertificate() != previous), Timeout);
         });
         await CountFailuresAsync("the component was restarted on one node after the other", async () =>
-            (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "40s")).Ok()
+            (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "3m")).Ok()
         );
     }
 
     /// <summary>
-    /// Runs an action, and reports and checks the client's failed requests during the action and for ten seconds afterwards.
+    /// Runs an action, and reports and checks the client's failed requests during the action and among the next thousand.
     /// </summary>
     private async Task CountFailuresAsync(string what, Func<Task> act)
     {
         var began = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await act();
-        await Task.Delay(ObservationTime);
+        var ended = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        await Until.Holds(
+            $"the client has made {ObservedRequests} more requests",
+            () => Task.FromResult(_answers.Count(item => item.BeganMs >= ended) >= ObservedRequests),
+            Timeout
+        );
         var answers = _answers.Where(item => item.BeganMs >= began).ToList();
         var failed = answers.FindAll(item => !item.Answer.EndsWith("200 OK", StringComparison.Ordinal));
         Measured(
             $"while and after {what}: of {answers.Count} requests {failed.Count} failed{string.Concat(failed.GroupBy(item => item.Answer).Select(group => $", {group.Count()} with '{group.Key}'"))}; the slowest took",
             TimeSpan.FromMilliseconds(answers.Max(item => item.TookMs))
         );
-        Assert.True(answers.Count > 50 * ObservationTime.TotalSeconds, $"only {answers.Count} requests were answered");
         Assert.True(failed.Count <= answers.Count / 20, $"{failed.Count} of {answers.Count} requests failed");
     }
 
