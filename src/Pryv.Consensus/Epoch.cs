@@ -1,8 +1,8 @@
 namespace Pryv.Consensus;
 
 /// <summary>
-/// Counts forced recoveries and restores of a cluster. Members of a lower epoch are refused, so that an old majority
-/// that comes back cannot make a second cluster.
+/// A counter that increases with each forced recovery or restore of a cluster. Members with a lower epoch are rejected, so that
+/// returning old members cannot form a second cluster.
 /// </summary>
 public readonly record struct Epoch(long Value) : IComparable<Epoch>
 {

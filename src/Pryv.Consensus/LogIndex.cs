@@ -1,6 +1,6 @@
 namespace Pryv.Consensus;
 
-/// <summary>A position in the replicated log; the first entry has index 1, 0 stands before it.</summary>
+/// <summary>A position in the replicated log. The first entry has index 1, and 0 means "before the first entry".</summary>
 public readonly record struct LogIndex(long Value) : IComparable<LogIndex>
 {
     public static readonly LogIndex Zero = new(0);

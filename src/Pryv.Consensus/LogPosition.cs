@@ -1,6 +1,9 @@
 namespace Pryv.Consensus;
 
-/// <summary>An entry's index with its term; two logs that agree on one agree on all before it (log matching, Raft, section 5.3).</summary>
+/// <summary>
+/// The index and term of an entry. If two logs have an entry with the same index and term, all earlier entries are identical too
+/// (log matching, Raft, section 5.3).
+/// </summary>
 public readonly record struct LogPosition(LogIndex Index, Term Term)
 {
     public static readonly LogPosition Zero = new(LogIndex.Zero, Term.Zero);

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryv.Consensus;
 
 /// <summary>
-/// Names one log of one node. It is random, stands in the log's header and is never used twice: a node that lost its
-/// log comes back as a new member, because its old one may have voted and acknowledged what the new one forgot.
+/// Identifies a Raft member. The id is random, is stored in the log's header and is never reused. A node that has lost its log
+/// rejoins with a new id, because it has forgotten the votes and acknowledgements that it gave under the old id.
 /// </summary>
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 {

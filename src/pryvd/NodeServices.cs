@@ -23,7 +23,7 @@ internal sealed class NodeServices : IAsyncDisposable
 {
     private readonly GuardDriver _driver;
 
-    /// <param name="isService">Whether systemd runs this daemon.</param>
+    /// <param name="isService">Whether this daemon runs as a systemd service.</param>
     public NodeServices(DaemonOptions options, ILogger logger, bool isService)
     {
         Host = new NodeHost(options, TimeProvider.System, logger, () => Agent!);
@@ -50,7 +50,9 @@ internal sealed class NodeServices : IAsyncDisposable
 
     public NodeAgent Agent { get; }
 
-    /// <param name="dashboardCertificateExpiry">Null if the dashboard has no certificate.</param>
+    /// <param name="dashboardCertificateExpiry">
+    /// The expiry time of the dashboard's certificate, or null if the dashboard has no certificate.
+    /// </param>
     public void RegisterSessionTasks(DaemonLogSink daemonLog, DateTimeOffset? dashboardCertificateExpiry)
     {
         new SessionTasks(Host, Leader, Agent, () => MachineWarnings(dashboardCertificateExpiry)).Register();

@@ -9,13 +9,14 @@ if (!OperatingSystem.IsLinux())
     return await CommandLine.Run(args, entryPoints: null);
 }
 
-// Skips the CLI parser for speed, because the snapshot process is started for every standby sync.
+// Bypass the CLI parser for the snapshot subprocess. That process must start quickly, because it runs each time a standby copy is
+// refreshed.
 if (args is [SnapshotProcess.Verb, .. var arguments])
 {
     return await SnapshotProcess.RunAsync(arguments);
 }
 
-// To keep the guard process small, nothing else is loaded into it, not even the CLI parser.
+// Bypass the CLI parser for the guard process, which supervises the instances. Loading no other code keeps that process small.
 return GuardOptions.Read(args) is { } guard
     ? GuardProcess.Run(guard)
     : await CommandLine.Run(args, new DaemonEntryPoints(Daemon.Run, GuardProcess.Run, new OfflineSnapshots(TimeProvider.System)));

@@ -32,8 +32,8 @@ internal sealed class SessionTasks(
     private readonly CurrentLeaderLoop _leaderLoop = new(host);
 
     /// <summary>
-    /// Runs the commands for discovery and notifications. Like instances, these commands are child processes of the guard
-    /// process.
+    /// Runs the external commands that are configured for discovery and notifications. These commands are child processes of the
+    /// guard process, which also supervises the instances.
     /// </summary>
     private RunCommand CommandRunner => agent is null ? RejectCommand : agent.RunCommandAsync;
 

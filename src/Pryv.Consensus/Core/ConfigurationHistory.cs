@@ -2,7 +2,10 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Core;
 
-/// <summary>The configurations in the log, oldest first. The newest is in force, committed or not (thesis, section 4.1), so a cut suffix brings the one before back.</summary>
+/// <summary>
+/// The membership configurations in the Raft log, oldest first. The newest one applies even if it is not committed (thesis,
+/// section 4.1). Truncating the log can therefore restore an earlier configuration.
+/// </summary>
 internal sealed class ConfigurationHistory(Configuration start, LogIndex startIndex)
 {
     private readonly List<(LogIndex Index, Configuration Configuration)> _entries = [(startIndex, start)];
@@ -11,12 +14,15 @@ internal sealed class ConfigurationHistory(Configuration start, LogIndex startIn
 
     public LogIndex CurrentIndex => _entries[^1].Index;
 
-    /// <summary>The configuration in force at <paramref name="index"/>.</summary>
+    /// <summary>Returns the membership configuration that applies at log index <paramref name="index"/>.</summary>
     public Configuration At(LogIndex index) => _entries.Last(e => e.Index <= index || e == _entries[0]).Configuration;
 
     public void Add(LogIndex index, Configuration configuration) => _entries.Add((index, configuration));
 
-    /// <summary>The entries from <paramref name="index"/> on are gone; true when the configuration in force changed by that.</summary>
+    /// <summary>
+    /// Records that the log entries from <paramref name="index"/> on were deleted. Returns true if this changed the current
+    /// membership configuration.
+    /// </summary>
     public bool TruncateFrom(LogIndex index)
     {
         var cut = _entries.FindIndex(1, e => e.Index >= index);
@@ -29,7 +35,7 @@ internal sealed class ConfigurationHistory(Configuration start, LogIndex startIn
         return true;
     }
 
-    /// <summary>Entries up to <paramref name="index"/> have left the log.</summary>
+    /// <summary>Records that compaction has removed the log entries up to <paramref name="index"/>.</summary>
     public void CompactTo(LogIndex index)
     {
         var newest = _entries.FindLastIndex(e => e.Index <= index);

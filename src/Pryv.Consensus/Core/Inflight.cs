@@ -1,6 +1,8 @@
 namespace Pryv.Consensus.Core;
 
-/// <summary>The Append messages to one follower that it has not answered, oldest first, with bounds on their number and bytes.</summary>
+/// <summary>
+/// Tracks the Append messages that one follower has not answered yet, oldest first. Their number and total size are limited.
+/// </summary>
 internal sealed class Inflight(int maxMessages, int maxBytes)
 {
     private readonly Queue<(LogIndex Last, int Bytes)> _messages = new();
@@ -16,7 +18,7 @@ internal sealed class Inflight(int maxMessages, int maxBytes)
         _bytes += size;
     }
 
-    /// <summary>Everything up to <paramref name="index"/> has been answered.</summary>
+    /// <summary>Removes the messages that the follower has acknowledged, up to log index <paramref name="index"/>.</summary>
     public void FreeTo(LogIndex index)
     {
         while (_messages.TryPeek(out var oldest) && oldest.Last <= index)

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Pryv.Consensus.Core;
 
-/// <summary>Something that Raft proves impossible has happened; the process stops before it can do harm.</summary>
+/// <summary>Thrown when a safety invariant of Raft is violated. The process then stops, so that it cannot corrupt data.</summary>
 public sealed class InvariantException(string message) : Exception(message)
 {
-    /// <summary>Throws unless <paramref name="holds"/>.</summary>
+    /// <summary>Throws an exception if <paramref name="holds"/> is false.</summary>
     public static void Require(bool holds, string otherwise)
     {
         if (!holds)
@@ -14,7 +14,10 @@ public sealed class InvariantException(string message) : Exception(message)
         }
     }
 
-    /// <summary>The text is formatted only when the condition does not hold, because these checks run for every message.</summary>
+    /// <summary>
+    /// Throws if the condition is false. The error text is formatted only in that case, because these checks run for every Raft
+    /// message.
+    /// </summary>
     public static void Require(bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref Otherwise otherwise)
     {
         if (!holds)
@@ -23,7 +26,7 @@ public sealed class InvariantException(string message) : Exception(message)
         }
     }
 
-    /// <summary>A text that is formatted only when the condition does not hold.</summary>
+    /// <summary>An error text that is formatted only if the checked condition is false.</summary>
     [InterpolatedStringHandler]
     public ref struct Otherwise
     {

@@ -3,8 +3,8 @@ using Pryv.Consensus.Quorum;
 namespace Pryv.Consensus.Core;
 
 /// <summary>
-/// Reads at the leader (thesis, section 6.4): all that arrive while a round of heartbeats is out wait for the next one,
-/// so that any number of reads costs one round at a time and no log write.
+/// The linearizable reads that wait for the leader to confirm its leadership (thesis, section 6.4). Reads that arrive during a
+/// heartbeat round wait for the next round. One round thus confirms any number of reads, without a log write.
 /// </summary>
 internal sealed class PendingReads(int limit)
 {
@@ -28,7 +28,10 @@ internal sealed class PendingReads(int limit)
         return true;
     }
 
-    /// <summary>The waiting reads are confirmed by heartbeats of <paramref name="heartbeatRound"/>, sent after this call; they read as of <paramref name="commit"/>.</summary>
+    /// <summary>
+    /// Assigns the waiting reads to heartbeat round <paramref name="heartbeatRound"/>, which is sent after this call. Their read
+    /// index is <paramref name="commit"/>.
+    /// </summary>
     public void Begin(long heartbeatRound, LogIndex commit)
     {
         InvariantException.Require(!RoundIsOut, "a round of reads is out already");
@@ -37,7 +40,9 @@ internal sealed class PendingReads(int limit)
         _waiting.Clear();
     }
 
-    /// <summary>The reads that a quorum's answers confirm; empty when none yet.</summary>
+    /// <summary>
+    /// Returns the reads whose heartbeat round a quorum has answered. The result is empty if there are none yet.
+    /// </summary>
     public IReadOnlyList<(MemberId From, long Id, LogIndex Index)> Confirm(JointQuorum quorum, Func<MemberId, long> answered)
     {
         if (!RoundIsOut || quorum.Result(id => answered(id) >= _round ? true : null) != VoteResult.Won)

@@ -1,6 +1,9 @@
 namespace Pryv.Consensus.Core;
 
-/// <summary>What a leader knows of one member: nextIndex and matchIndex of Raft's figure 2, and how it sends.</summary>
+/// <summary>
+/// The leader's replication state for one member: nextIndex and matchIndex (Raft, figure 2), and the mode in which entries are
+/// sent.
+/// </summary>
 internal sealed class Progress(LogIndex next, Inflight inflight)
 {
     public LogIndex Match { get; private set; } = LogIndex.Zero;
@@ -9,33 +12,35 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
 
     public ReplicationState State { get; private set; } = ReplicationState.Probe;
 
-    /// <summary>In Probe: one message is out. It is taken for lost at the next heartbeat's reply.</summary>
+    /// <summary>
+    /// Whether a probe message is waiting for its reply. The probe is considered lost when the next heartbeat reply arrives.
+    /// </summary>
     public bool ProbeSent { get; set; }
 
-    /// <summary>Heard of since the last check of the quorum.</summary>
+    /// <summary>Whether the leader has heard from the member since the last quorum check.</summary>
     public bool RecentlyActive { get; set; }
 
-    /// <summary>Ticks since it was last heard of.</summary>
+    /// <summary>Number of ticks since the leader last heard from the member.</summary>
     public int SilentTicks { get; set; }
 
-    /// <summary>The highest heartbeat round that it has answered.</summary>
+    /// <summary>The highest heartbeat sequence number that the member has answered.</summary>
     public long Round { get; set; }
 
-    /// <summary>The highest commit index that it has been told.</summary>
+    /// <summary>The highest commit index that was sent to the member.</summary>
     public LogIndex CommitSent { get; set; } = LogIndex.Zero;
 
-    /// <summary>What was committed at the last tick.</summary>
+    /// <summary>The leader's commit index at the last timer tick.</summary>
     public LogIndex CommitAtTick { get; set; } = LogIndex.Zero;
 
     /// <summary>The next message goes out even without entries, to tell the member of a newer commit index.</summary>
     public bool IsCommitDue { get; set; }
 
-    /// <summary>Whether anything has been heard of it in this leader's term.</summary>
+    /// <summary>Whether the leader has heard from the member in the current term.</summary>
     public bool EverHeard { get; set; }
 
     public int InflightCount => inflight.Count;
 
-    /// <summary>An Append was sent since the last tick.</summary>
+    /// <summary>Whether an Append message was sent to the member since the last timer tick.</summary>
     public bool SentInTick { get; set; }
 
     public bool IsPaused =>
@@ -53,7 +58,7 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
         SilentTicks = 0;
     }
 
-    /// <summary>An Append up to <paramref name="last"/> has been sent.</summary>
+    /// <summary>Records that an Append message with entries up to <paramref name="last"/> was sent.</summary>
     public void Sent(LogIndex last, int size)
     {
         if (State == ReplicationState.Replicate)
@@ -68,7 +73,9 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
         }
     }
 
-    /// <summary>The member has everything up to <paramref name="index"/>; true when that is news.</summary>
+    /// <summary>
+    /// Records that the member has all entries up to <paramref name="index"/>. Returns true if the leader did not know this yet.
+    /// </summary>
     public bool Accepted(LogIndex index)
     {
         var news = index > Match;
@@ -83,7 +90,10 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
         return news;
     }
 
-    /// <summary>The member has no entry that matches at <paramref name="refused"/>; false when it answers an old message.</summary>
+    /// <summary>
+    /// Records that the member's log does not match the leader's log at index <paramref name="refused"/>. Returns false if the
+    /// rejection refers to an outdated message.
+    /// </summary>
     public bool Refused(LogIndex refused, LogIndex hint)
     {
         if (refused <= Match || (State == ReplicationState.Probe && refused != Next.Previous()))
@@ -110,7 +120,10 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
         inflight.Clear();
     }
 
-    /// <summary>The logs match up to <see cref="Match"/>; everything after it is sent without waiting for answers.</summary>
+    /// <summary>
+    /// Switches to pipelined replication. The follower's log matches up to <see cref="Match"/>, so later entries are sent without
+    /// waiting for replies.
+    /// </summary>
     private void BecomeReplicate()
     {
         State = ReplicationState.Replicate;
@@ -119,23 +132,28 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
     }
 }
 
-/// <summary>What a leader knows of a member, for status and autopilot.</summary>
-/// <param name="Id">The member.</param>
-/// <param name="Match">The last index known to be on its disk.</param>
-/// <param name="State">How the leader sends to it.</param>
-/// <param name="SilentTicks">Ticks since it was last heard of; 0 for the leader itself.</param>
-/// <param name="EverHeard">Whether it answered at all in this leader's term.</param>
+/// <summary>
+/// A member's replication progress as the leader sees it. Used for status reports and for automatic voter management (autopilot).
+/// </summary>
+/// <param name="Id">The member's id.</param>
+/// <param name="Match">The last log index that the member is known to have on disk.</param>
+/// <param name="State">The mode in which the leader sends entries to the member.</param>
+/// <param name="SilentTicks">Number of ticks since the leader last heard from the member, or 0 for the leader itself.</param>
+/// <param name="EverHeard">Whether the member has replied to the leader in the current term.</param>
 public sealed record MemberProgress(MemberId Id, LogIndex Match, ReplicationState State, int SilentTicks, bool EverHeard);
 
-/// <summary>How the leader sends to one follower.</summary>
+/// <summary>The mode in which the leader replicates its log to one follower.</summary>
 public enum ReplicationState
 {
-    /// <summary>Where the logs match is not known: one message, then wait for its answer or a heartbeat's.</summary>
+    /// <summary>
+    /// The leader does not know yet where the follower's log matches its own. It sends one message, and then waits for the reply
+    /// or for a heartbeat reply.
+    /// </summary>
     Probe,
 
-    /// <summary>The logs match: messages are sent ahead of their answers.</summary>
+    /// <summary>The follower's log matches the leader's log, so the leader sends messages without waiting for replies.</summary>
     Replicate,
 
-    /// <summary>The follower needs what the log no longer holds: nothing but a snapshot helps.</summary>
+    /// <summary>The follower needs entries that the leader's log no longer holds, so the leader must send a snapshot.</summary>
     Snapshot,
 }

@@ -1,19 +1,19 @@
 namespace Pryv.Consensus.Core;
 
-/// <summary>Why a proposal was not taken.</summary>
+/// <summary>The reason why a proposed log entry was rejected.</summary>
 public enum ProposalRefusal
 {
     None,
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>This member is not the leader.</summary>
     NotLeader,
 
-    /// <summary>Leadership is being handed over; ask again in a moment.</summary>
+    /// <summary>A leadership transfer is in progress. The caller should retry shortly.</summary>
     Transferring,
 
-    /// <summary>More is uncommitted than the leader may hold; ask again in a moment.</summary>
+    /// <summary>The leader has reached its limit for uncommitted entries. The caller should retry shortly.</summary>
     Busy,
 
-    /// <summary>The change makes no sense, or another is under way.</summary>
+    /// <summary>The membership change is invalid, or another membership change is in progress.</summary>
     InvalidChange,
 }

@@ -2,7 +2,7 @@ using Pryv.Consensus.Wire;
 
 namespace Pryv.Consensus.Core;
 
-/// <summary>Log replication, both ends (Raft, section 5.3; thesis, section 10.2 for pipelining).</summary>
+/// <summary>Log replication on the leader and on followers (Raft, section 5.3; thesis, section 10.2 for pipelining).</summary>
 public sealed partial class RaftCore
 {
     private void OnAppend(Message.Append m)
@@ -29,7 +29,10 @@ public sealed partial class RaftCore
         TakeEntries(m, m.Entries);
     }
 
-    /// <summary>The message begins before our commit index. Its entries up to there match for sure; the others are compared.</summary>
+    /// <summary>
+    /// Handles an Append message that starts before this member's commit index. Entries up to the commit index always match and
+    /// are skipped. Only the later entries are compared with the log.
+    /// </summary>
     private void SkipCommitted(Message.Append m)
     {
         var skip = (int)Math.Min(m.Entries.Count, _log.Commit - m.Previous.Index);
@@ -49,7 +52,8 @@ public sealed partial class RaftCore
         var fresh = entries.SkipWhile(e => _log.TermAt(e.Index) == e.Term).ToList();
         if (fresh.Count > 0)
         {
-            // Only a conflict cuts the log; a message that arrives late must not (Raft, figure 2, AppendEntries 3).
+            // The log is truncated only if an entry conflicts. A delayed message must not remove valid entries (Raft, figure 2,
+            // AppendEntries step 3).
             _configurations.TruncateFrom(fresh[0].Index);
             _log.Append(fresh);
             foreach (var entry in fresh.Where(e => e.Kind == EntryKind.Configuration))
@@ -140,7 +144,8 @@ public sealed partial class RaftCore
         p.Round = Math.Max(p.Round, m.Round);
         if (p.State != ReplicationState.Snapshot && p.Match < _log.Last)
         {
-            // Earlier messages may be lost. An empty one after them makes the member report the gap.
+            // Earlier Append messages may have been lost. Send another one, even if it is empty, so that the follower reports any
+            // missing entries.
             SendAppend(m.From, p, evenIfEmpty: true);
         }
 
@@ -154,7 +159,8 @@ public sealed partial class RaftCore
         {
             if (id != Self)
             {
-                // Never a commit index past what the member has acknowledged: its log may hold another leader's entries there.
+                // Limit the commit index to the entries that the follower has acknowledged. Beyond those, its log may still
+                // contain entries from another leader.
                 var commit = LogIndex.Min(Commit, p.Match);
                 Send(new Message.Heartbeat(Self, id, Term, commit, _round));
                 p.CommitSent = LogIndex.Max(p.CommitSent, commit);
@@ -162,7 +168,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Sends what followers lack, as far as their windows allow.</summary>
+    /// <summary>Sends each follower its missing entries, up to the limit on unacknowledged messages.</summary>
     private void Replicate()
     {
         foreach (var (id, p) in _progress)
@@ -183,12 +189,15 @@ public sealed partial class RaftCore
 
     private bool LacksCommit(Progress p) => !p.IsPaused && p.State == ReplicationState.Replicate && p.CommitSent < Commit;
 
-    /// <summary>Whether a few entries wait for the answer to an earlier message, see <see cref="RaftOptions.GatherEntries"/>.</summary>
+    /// <summary>
+    /// Whether to delay a small batch of entries until the follower has answered the previous message. See
+    /// <see cref="RaftOptions.GatherEntries"/>.
+    /// </summary>
     private bool Gathers(Progress p) =>
         p is { State: ReplicationState.Replicate, InflightCount: > 0, SentInTick: true }
         && _log.Last - p.Next.Previous() < _options.GatherEntries;
 
-    /// <summary>One Append message; false when nothing was sent.</summary>
+    /// <summary>Sends one Append message. Returns false if nothing was sent.</summary>
     private bool SendAppend(MemberId to, Progress p, bool evenIfEmpty = false)
     {
         var previous = p.Next.Previous();

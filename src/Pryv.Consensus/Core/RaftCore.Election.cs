@@ -5,7 +5,7 @@ namespace Pryv.Consensus.Core;
 /// <summary>Elections: timers, pre-vote, vote, and the changes of role that follow (Raft, sections 5.2 and 5.4; thesis, section 9.6).</summary>
 public sealed partial class RaftCore
 {
-    /// <summary>One unit of time has passed.</summary>
+    /// <summary>Advances the member's logical clock by one tick.</summary>
     public void Tick()
     {
         if (Role == RaftRole.Leader)
@@ -33,7 +33,8 @@ public sealed partial class RaftCore
     {
         _electionElapsed = 0;
 
-        // A witness waits longer, so that a voter that can keep leadership comes first.
+        // A witness (a voter that runs no instances) waits longer before it starts an election. This favors ordinary voters,
+        // because a witness would only give the leadership away again.
         var patience = _isNew ? _options.StartTicks ?? _options.ElectionTicks : _options.ElectionTicks;
         var least = Configuration.IsWitness(Self) ? patience + _options.ElectionTicks : patience;
         var spread = _random.Next(_options.ElectionTicks);
@@ -70,8 +71,9 @@ public sealed partial class RaftCore
             }
             else
             {
-                // The new term and the log go to disk first (Raft, figure 2). After a crash this member could otherwise campaign
-                // in the same term with another log, and win by votes that were given for the first one.
+                // Persist the new term and the log before requesting votes (Raft, figure 2). Otherwise, after a crash, this
+                // member could run again in the same term with a different log. It could then win with votes that were granted
+                // for the earlier log.
                 SendAfterPersist(new Message.Vote(Self, voter.Id, campaignTerm, _log.LastPosition, transfer));
             }
         }
@@ -86,7 +88,7 @@ public sealed partial class RaftCore
         _votedFor = Self;
         ResetElectionTimer();
 
-        // Our own vote counts once it is on disk, like everybody else's.
+        // The candidate's own vote counts only after it is written to disk, like every other vote.
         SendAfterPersist(new Message.VoteReply(Self, Self, term, true));
     }
 
@@ -98,7 +100,8 @@ public sealed partial class RaftCore
 
     private void OnPreVoteReply(Message.PreVoteReply m)
     {
-        // A granted one carries the term that was asked for; one of an earlier campaign does not count.
+        // A granted pre-vote carries the term that was requested. A grant with a different term belongs to an earlier election
+        // attempt and is ignored.
         if (Role != RaftRole.PreCandidate || (m.Granted && m.Term != Term.Next()))
         {
             return;
@@ -119,8 +122,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Members vote whatever role they believe to have: a learner whose promotion is in the candidate's log but not yet
-    /// in its own would otherwise hold up the election (thesis, section 4.2.2).
+    /// Handles a vote request, even if this member considers itself a non-voting learner. The candidate's log may contain a
+    /// promotion that this member has not received yet. Refusing to vote could then block the election (thesis, section 4.2.2).
     /// </summary>
     private void OnVote(Message.Vote m)
     {
@@ -158,7 +161,10 @@ public sealed partial class RaftCore
 
     private VoteResult Tally() => Configuration.Quorum.Result(id => _votes.TryGetValue(id, out var granted) ? granted : null);
 
-    /// <summary>Only the current leader may ask for this. It need not be a member: one that was removed hands over, too.</summary>
+    /// <summary>
+    /// Handles a request to start an election immediately, which only the current leader may send. The leader may no longer be a
+    /// member, because a removed leader also transfers its leadership.
+    /// </summary>
     private void OnTimeoutNow(Message.TimeoutNow m)
     {
         if (Role != RaftRole.Leader && IsPromotable && m.From == Leader)

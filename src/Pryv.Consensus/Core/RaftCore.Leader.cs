@@ -4,10 +4,15 @@ using Pryv.Consensus.Wire;
 
 namespace Pryv.Consensus.Core;
 
-/// <summary>What a leader does by itself: heartbeats, checking its quorum, handing over, committing (Raft, section 5.3 and 5.4.2; thesis, sections 3.10 and 6.2).</summary>
+/// <summary>
+/// The leader's duties: sending heartbeats, checking its quorum, transferring leadership and committing entries (Raft, sections
+/// 5.3 and 5.4.2; thesis, sections 3.10 and 6.2).
+/// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>Appends a command for the state machine; its index when taken.</summary>
+    /// <summary>
+    /// Appends a state machine command to the log. If the command is accepted, its log index is returned in the out parameter.
+    /// </summary>
     public ProposalRefusal Propose(ReadOnlyMemory<byte> command, out LogIndex index)
     {
         index = LogIndex.Zero;
@@ -20,7 +25,10 @@ public sealed partial class RaftCore
         return refusal;
     }
 
-    /// <summary>Appends a change of the configuration; the joint one ends by itself once it is committed.</summary>
+    /// <summary>
+    /// Appends a membership change to the log. If the change needs a joint configuration (old and new voters), the final
+    /// configuration follows automatically once the joint one is committed.
+    /// </summary>
     public ProposalRefusal ProposeChange(IReadOnlyCollection<MemberChange> changes, out LogIndex index, out string? reason)
     {
         (index, reason) = (LogIndex.Zero, null);
@@ -46,7 +54,10 @@ public sealed partial class RaftCore
         return ProposalRefusal.None;
     }
 
-    /// <summary>Begins to hand leadership to <paramref name="target"/>, or to the voter that is furthest; false when there is none or this is no leader.</summary>
+    /// <summary>
+    /// Starts a leadership transfer to <paramref name="target"/>, or to the most up-to-date voter if no target is given. Returns
+    /// false if there is no suitable voter, a transfer is already in progress, or this member is not the leader.
+    /// </summary>
     public bool Transfer(MemberId target)
     {
         if (Role != RaftRole.Leader || IsTransferring)
@@ -70,7 +81,10 @@ public sealed partial class RaftCore
         return true;
     }
 
-    /// <summary>Steps down for a voter that was heard of lately, which campaigns at once. Without such a voter the leader stays.</summary>
+    /// <summary>
+    /// Steps down in favor of a recently active voter, which starts an election immediately. If there is no such voter, this
+    /// member remains the leader.
+    /// </summary>
     public void MakeWay()
     {
         var successor = Role == RaftRole.Leader ? BestSuccessor() : MemberId.None;
@@ -108,7 +122,7 @@ public sealed partial class RaftCore
         SyncProgress();
         AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
 
-        // Heartbeats at once, so that nobody else campaigns meanwhile.
+        // Send heartbeats immediately, so that no other member starts an election.
         BroadcastHeartbeat();
     }
 
@@ -141,7 +155,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>A leader that has not heard of a majority for an election timeout steps down, so that its clients look elsewhere (thesis, section 6.2).</summary>
+    /// <summary>
+    /// Steps down if the leader has not heard from a majority for an election timeout, so that its clients look for a new leader
+    /// (thesis, section 6.2).
+    /// </summary>
     private void CheckQuorum()
     {
         var active = Configuration.Quorum.Result(id => id == Self || (_progress.TryGetValue(id, out var p) && p.RecentlyActive));
@@ -201,7 +218,7 @@ public sealed partial class RaftCore
         return index;
     }
 
-    /// <summary>Progress for exactly the members of the configuration in force.</summary>
+    /// <summary>Adds and removes replication progress records to match the current membership configuration.</summary>
     private void SyncProgress()
     {
         foreach (var gone in _progress.Keys.Where(id => Configuration.Find(id) is null).ToList())
@@ -221,7 +238,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Commits what a quorum has on disk, but counts only for entries of its own term (Raft, section 5.4.2).</summary>
+    /// <summary>
+    /// Commits the entries that a quorum has on disk. Only entries of the leader's current term are committed by counting
+    /// replicas (Raft, section 5.4.2).
+    /// </summary>
     private void AdvanceCommit()
     {
         var acknowledged = Configuration.Quorum.Committed(id => _progress.TryGetValue(id, out var p) ? p.Match : LogIndex.Zero);
@@ -244,7 +264,11 @@ public sealed partial class RaftCore
                 : Math.Max(0, _uncommittedBytes - _log.Read(before.Next(), Commit, int.MaxValue).Sum(e => (long)e.Size));
     }
 
-    /// <summary>A committed joint configuration is followed by the plain one; a leader that is no voter of that hands over and steps down (Raft, section 6).</summary>
+    /// <summary>
+    /// Continues a membership change after a commit. Once the joint configuration (old and new voters) is committed, the leader
+    /// appends the final configuration. If the leader is not a voter in the final configuration, it transfers leadership and
+    /// steps down (Raft, section 6).
+    /// </summary>
     private void AfterCommit()
     {
         if (ConfigurationIndex > Commit)

@@ -1,14 +1,23 @@
 namespace Pryv.Consensus.Core;
 
-/// <summary>Linearizable reads without a log write (thesis, section 6.4), at the leader and, by asking it, at every other member.</summary>
+/// <summary>
+/// Implements linearizable reads without a log write (thesis, section 6.4). Members other than the leader ask the leader for the
+/// read index.
+/// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>Questions to the leader by the ids that it was given, oldest first. Ids begin at a random number at each start, so that a late answer to a question from before a restart matches none.</summary>
+    /// <summary>
+    /// The read requests that were forwarded to the leader, by request id, oldest first. Ids start at a random number, so that a
+    /// late reply from before a restart matches no request.
+    /// </summary>
     private readonly SortedDictionary<long, (long Id, long AskedAt)> _forwardedReads = [];
     private long _nextReadId;
     private long _ticks;
 
-    /// <summary>Asks from which index on a read is linearizable; the answer comes as a <see cref="ReadOutcome"/> with the same id.</summary>
+    /// <summary>
+    /// Requests the log index that must be applied before a linearizable read can be served. The result arrives as a
+    /// <see cref="ReadOutcome"/> with the same id.
+    /// </summary>
     public void Read(long id)
     {
         if (Role == RaftRole.Leader)
@@ -50,7 +59,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Starts a round for the waiting reads unless one is out, or the leader does not know yet what is committed.</summary>
+    /// <summary>
+    /// Starts a heartbeat round to confirm the waiting reads. Does nothing while another round is in progress, or while a new
+    /// leader does not know the commit index yet.
+    /// </summary>
     private void BeginReads()
     {
         if (!_reads.HasWaiting || _reads.RoundIsOut || !HasCommittedInTerm)
@@ -85,7 +97,8 @@ public sealed partial class RaftCore
                 Send(new Message.ReadIndexReply(Self, from, Term, id, index));
                 if (_progress.TryGetValue(from, out var reader))
                 {
-                    // The reader waits until it has applied the commit index, so it is told at once.
+                    // Send the commit index to the reading follower immediately, because it cannot serve the read until it has
+                    // applied that index.
                     reader.IsCommitDue = true;
                 }
             }
@@ -103,7 +116,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>A question or its answer may be lost: after an election timeout the read fails, and its caller tries again.</summary>
+    /// <summary>
+    /// Fails forwarded read requests after an election timeout, because the request or its reply may have been lost. The caller
+    /// then retries.
+    /// </summary>
     private void TickForwardedReads()
     {
         _ticks++;

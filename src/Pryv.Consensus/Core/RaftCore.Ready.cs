@@ -1,6 +1,8 @@
 namespace Pryv.Consensus.Core;
 
-/// <summary>Collects what the handlers want done and hands it over as one <see cref="Ready"/>.</summary>
+/// <summary>
+/// Collects the pending output of the Raft core (writes, messages and entries to apply) into one <see cref="Ready"/>.
+/// </summary>
 public sealed partial class RaftCore
 {
     private List<Message> _messages = [];
@@ -10,8 +12,12 @@ public sealed partial class RaftCore
     private HashSet<MemberId> _snapshotsWanted = [];
     private bool _stepDownAfterReady;
 
-    /// <summary>Everything to be done now; it is handed out once. Null when there is nothing.</summary>
-    /// <param name="withCommitted">False while the state machine has enough to do.</param>
+    /// <summary>
+    /// Returns the pending work for the caller to carry out, or null if there is none. Each piece of work is returned only once.
+    /// </summary>
+    /// <param name="withCommitted">
+    /// Whether to include committed entries. Pass false while the state machine is still busy with earlier entries.
+    /// </param>
     public Ready? TakeReady(bool withCommitted = true)
     {
         if (Role == RaftRole.Leader)
@@ -23,7 +29,8 @@ public sealed partial class RaftCore
         var entries = _log.HasUnpersisted ? _log.TakeUnpersisted() : [];
         if (entries.Count > 0 && Role == RaftRole.Leader)
         {
-            // The leader's own disk counts like a follower's, by the same message (thesis, section 10.2.1).
+            // The leader acknowledges its own disk write by sending itself an AppendReply, just as a follower would (thesis,
+            // section 10.2.1).
             SendAfterPersist(new Message.AppendReply(Self, Self, Term, true, _log.Last, LogPosition.Zero));
         }
 
@@ -42,8 +49,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A new commit index alone causes no write, because it is only a hint. It never passes the entries that are on disk
-    /// already: a write that a crash cuts short must not leave a commit index without its entries.
+    /// Returns the hard state (term, vote and commit index) to persist, if any. A change of only the commit index causes no
+    /// write, because that index is just a hint. The stored commit index never exceeds the last entry already on disk, so that a
+    /// crash cannot leave it pointing to missing entries.
     /// </summary>
     private HardState? TakeHardState(bool withEntries)
     {

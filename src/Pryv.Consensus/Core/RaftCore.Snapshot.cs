@@ -1,9 +1,11 @@
 namespace Pryv.Consensus.Core;
 
-/// <summary>The protocol's part in snapshots (Raft, section 7). The replica sends and stores the pieces.</summary>
+/// <summary>
+/// The Raft protocol logic for snapshots (Raft, section 7). The Replica class sends and stores the snapshot chunks.
+/// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>The sending of a snapshot failed or was given up; the member is probed again.</summary>
+    /// <summary>Records that sending a snapshot failed or was abandoned. The leader then probes the member's log again.</summary>
     public void SnapshotFailed(MemberId member)
     {
         if (Role == RaftRole.Leader && _progress.TryGetValue(member, out var p) && p.State == ReplicationState.Snapshot)
@@ -17,8 +19,8 @@ public sealed partial class RaftCore
         Role == RaftRole.Leader && _progress.TryGetValue(member, out var p) && p.State == ReplicationState.Snapshot;
 
     /// <summary>
-    /// Whether a received snapshot may replace state and log: it must be ahead of both. The log of a leader or a candidate
-    /// must stay, because others may have voted for it.
+    /// Whether a received snapshot may replace the state machine and the log. The snapshot must be newer than both. A leader or
+    /// candidate must keep its log, because other members may have voted based on that log.
     /// </summary>
     public bool MayInstall(LogPosition snapshot) =>
         Role == RaftRole.Follower && !IsInstalling && snapshot.Index > Commit && !_log.Matches(snapshot);
@@ -33,7 +35,8 @@ public sealed partial class RaftCore
 
         if (_log.Matches(m.Snapshot.Position))
         {
-            // The log holds all of it, and the entries after it may have been acknowledged (Raft, figure 13, step 6).
+            // The log already contains all entries that the snapshot covers. Keep the log, because its later entries may have
+            // been acknowledged (Raft, figure 13, step 6).
             _log.CommitTo(m.Snapshot.Position.Index);
         }
 

@@ -5,9 +5,9 @@ using Pryv.Consensus.Wire;
 namespace Pryv.Consensus.Core;
 
 /// <summary>
-/// One member of a Raft cluster without clock, disk or network: <see cref="Tick"/>, <see cref="Step"/> and
-/// <see cref="Propose"/> change it, <see cref="TakeReady"/> says what is to be done. Not thread-safe.
-/// Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (Raft), and Ongaro's thesis.
+/// The Raft logic of one member, without clock, disk or network access. <see cref="Tick"/>, <see cref="Step"/> and
+/// <see cref="Propose"/> change its state, and <see cref="TakeReady"/> returns the work for the caller to carry out. Not
+/// thread-safe. Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (Raft), and Ongaro's thesis.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -24,7 +24,7 @@ public sealed partial class RaftCore
     private int _electionElapsed;
     private int _electionTimeout;
 
-    /// <summary>This member has neither heard of a leader nor campaigned since its start.</summary>
+    /// <summary>True until this member first hears from a leader or starts an election.</summary>
     private bool _isNew = true;
     private int _heartbeatElapsed;
     private int _quorumElapsed;
@@ -33,16 +33,23 @@ public sealed partial class RaftCore
     private MemberId _transferTarget;
     private int _transferElapsed;
 
-    /// <summary>Starts a member from what its log holds, as a follower.</summary>
+    /// <summary>Starts a Raft member as a follower, using its stored log.</summary>
     /// <param name="self">The member that the log belongs to.</param>
-    /// <param name="options">Timing and bounds.</param>
+    /// <param name="options">The timing settings and limits.</param>
     /// <param name="stored">The entries on disk.</param>
-    /// <param name="start">What stands before the first of them.</param>
-    /// <param name="configurationEntries">The configuration entries among them, ascending.</param>
-    /// <param name="hardState">As last made durable.</param>
-    /// <param name="applied">How far the state machine is; not before <paramref name="start"/>.</param>
-    /// <param name="seed">For election timeouts and the ids of reads; different on each member and at each start.</param>
-    /// <exception cref="InvariantException">The log lacks what is committed or applied, or the state machine what the log no longer holds.</exception>
+    /// <param name="start">The log position and membership configuration just before the first stored entry.</param>
+    /// <param name="configurationEntries">The stored entries that contain membership configurations, in log order.</param>
+    /// <param name="hardState">The term, vote and commit index that were last written to disk.</param>
+    /// <param name="applied">
+    /// The last log index that the state machine has applied. Must not be before <paramref name="start"/>.
+    /// </param>
+    /// <param name="seed">
+    /// The random seed for election timeouts and read request ids. Must differ between members and between restarts.
+    /// </param>
+    /// <exception cref="InvariantException">
+    /// The log is missing committed or applied entries, or the state machine is missing entries that were already removed from
+    /// the log.
+    /// </exception>
     public RaftCore(
         MemberId self,
         RaftOptions options,
@@ -82,7 +89,7 @@ public sealed partial class RaftCore
 
     public RaftRole Role { get; private set; } = RaftRole.Follower;
 
-    /// <summary>The leader of this term as far as known here.</summary>
+    /// <summary>The leader of the current term, if this member knows it.</summary>
     public MemberId Leader { get; private set; } = MemberId.None;
 
     public LogIndex Commit => _log.Commit;
@@ -93,7 +100,7 @@ public sealed partial class RaftCore
 
     public LogIndex Durable => _log.Durable;
 
-    /// <summary>Everything up to here has been handed out to be applied.</summary>
+    /// <summary>The index of the last entry that was passed to the state machine.</summary>
     public LogIndex Applied => _log.Applied;
 
     /// <summary>The position before the first entry that the log still holds.</summary>
@@ -105,18 +112,21 @@ public sealed partial class RaftCore
 
     public bool IsTransferring => !_transferTarget.IsNone;
 
-    /// <summary>Whether a leader has committed an entry of its own term: before that it does not know what is committed (Raft, section 8).</summary>
+    /// <summary>
+    /// Whether this member is the leader and has committed an entry in its own term. Until then, a new leader does not know the
+    /// true commit index (Raft, section 8).
+    /// </summary>
     public bool HasCommittedInTerm => Role == RaftRole.Leader && _log.TermAt(_log.Commit) == Term;
 
-    /// <summary>While a received snapshot is being put in place nothing may be appended.</summary>
+    /// <summary>Whether a received snapshot is being installed. No entries may be appended during that time.</summary>
     public bool IsInstalling { get; set; }
 
-    /// <summary>A write to this member's disk has taken so long that it must not try to lead.</summary>
+    /// <summary>Whether a disk write has been pending for so long that this member must not try to become the leader.</summary>
     public bool IsStalled { get; set; }
 
     /// <summary>
-    /// Whether this member may campaign: it votes, and its log is whole. A voter that an uncommitted entry removes still may:
-    /// if the others lack that entry, they may need its vote to elect anybody (thesis, section 4.2.2).
+    /// Whether this member may start an election: it is a voter and its log is complete. A voter may still do so while its
+    /// removal is uncommitted. Members that lack the removal entry may need its vote to elect any leader (thesis, section 4.2.2).
     /// </summary>
     private bool IsPromotable =>
         !IsInstalling
@@ -127,7 +137,10 @@ public sealed partial class RaftCore
 
     public Term? TermAt(LogIndex index) => _log.TermAt(index);
 
-    /// <summary>What the leader knows of the members, itself included; empty on others.</summary>
+    /// <summary>
+    /// Returns the replication progress of all members, including the leader. The result is empty if this member is not the
+    /// leader.
+    /// </summary>
     public IReadOnlyList<MemberProgress> ReadProgress() =>
         [
             .. _progress.Select(p => new MemberProgress(
@@ -139,10 +152,15 @@ public sealed partial class RaftCore
             )),
         ];
 
-    /// <summary>A follower campaigns after this many to twice as many ticks without a leader.</summary>
+    /// <summary>
+    /// The election timeout in ticks. A follower without a leader starts an election after a random delay of one to two times
+    /// this value.
+    /// </summary>
     public int ElectionTicks => _options.ElectionTicks;
 
-    /// <summary>How many ticks may pass before the clock alone makes this member campaign or send something; at least 1.</summary>
+    /// <summary>
+    /// Number of ticks until the next timer makes this member start an election or send a message. The value is at least 1.
+    /// </summary>
     public int TicksUntilDue
     {
         get
@@ -159,12 +177,15 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// How many missed ticks may follow each other after a pause of the process. They are too few to start an election by themselves,
-    /// so that waiting messages, which may show that a leader is there, are seen first.
+    /// Maximum number of missed ticks to process at once after the process was paused. The number is too small to trigger an
+    /// election on its own. Queued messages, which may show that the leader is alive, are therefore handled first.
     /// </summary>
     public int MostTicksAtOnce => Math.Max(1, _options.ElectionTicks / 2);
 
-    /// <summary>Changes the heartbeat and the election timeout. Members may differ for a while, which costs an election at worst.</summary>
+    /// <summary>
+    /// Changes the heartbeat interval and the election timeout. Members may use different values for a while, which at worst
+    /// causes an extra election.
+    /// </summary>
     public void SetTiming(int heartbeatTicks, int electionTicks)
     {
         InvariantException.Require(
@@ -175,7 +196,7 @@ public sealed partial class RaftCore
         ResetElectionTimer();
     }
 
-    /// <summary>Takes a message in.</summary>
+    /// <summary>Handles one incoming Raft message.</summary>
     public void Step(Message message)
     {
         if (message.Term > Term && !AcceptHigherTerm(message))
@@ -192,11 +213,17 @@ public sealed partial class RaftCore
         Dispatch(message);
     }
 
-    /// <summary>The entries up to <paramref name="position"/> and the hard state handed out with them are on disk.</summary>
+    /// <summary>
+    /// Records that the entries up to <paramref name="position"/> are on disk, together with the accompanying hard state (term,
+    /// vote and commit index).
+    /// </summary>
     public void Persisted(LogPosition position) =>
         _log.Persisted(position, Role == RaftRole.Leader ? _progress.Values.Min(p => p.Match) : position.Index);
 
-    /// <summary>The log up to <paramref name="index"/> is about to leave the disk; the state machine holds it durably.</summary>
+    /// <summary>
+    /// Records that the log entries up to <paramref name="index"/> are about to be deleted. The state machine has already stored
+    /// their effects durably.
+    /// </summary>
     public void Compact(LogIndex index)
     {
         var term = _log.TermAt(index) ?? throw new InvariantException($"cannot cut the log at {index}, it is not there");
@@ -204,7 +231,10 @@ public sealed partial class RaftCore
         _configurations.CompactTo(index);
     }
 
-    /// <summary>A snapshot from the leader is in place, in the state machine and as the base of the log on disk.</summary>
+    /// <summary>
+    /// Records that a snapshot from the leader was installed. The state machine now holds the snapshot, and the log on disk
+    /// starts after it.
+    /// </summary>
     public void Installed(LogPosition position, Configuration configuration)
     {
         IsInstalling = false;
@@ -268,21 +298,22 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Deals with a message of a later term; false when it is to be dropped.</summary>
+    /// <summary>Handles a message with a higher term than this member's. Returns false if the message must be dropped.</summary>
     private bool AcceptHigherTerm(Message message)
     {
         switch (message)
         {
             case Message.PreVote:
-                // A pre-vote spends no term, on either side (thesis, section 9.6).
+                // A pre-vote does not change the term of the sender or the receiver (thesis, section 9.6).
                 OnPreVote((Message.PreVote)message);
                 return false;
             case Message.PreVoteReply { Granted: true }:
-                // It carries the term that we asked for, which is above ours.
+                // A granted pre-vote carries the term that this member proposed, so its higher term is expected.
                 OnPreVoteReply((Message.PreVoteReply)message);
                 return false;
             case Message.Vote { Transfer: false } when HeardOfLeaderRecently:
-                // Whoever was cut off or removed must not disturb a working leader (thesis, section 4.2.3).
+                // Ignore the request, so that a partitioned or removed member cannot disrupt a working leader (thesis, section
+                // 4.2.3).
                 return false;
             default:
                 BecomeFollower(message.Term, IsFromLeader(message) ? message.From : MemberId.None);
@@ -304,8 +335,8 @@ public sealed partial class RaftCore
                 SendAfterPersist(new Message.PreVoteReply(Self, m.From, Term, false));
                 break;
             case Message.Append or Message.Heartbeat or Message.SnapshotChunk:
-                // The reply tells a former leader of the new term, so that it steps down. A member with a higher term could
-                // not reach it otherwise: its pre-votes are refused while others hear the leader.
+                // Reply with this member's higher term, so that the outdated leader steps down. The leader would not learn of the
+                // term otherwise, because the other members reject this member's pre-votes while they have a leader.
                 SendAfterPersist(new Message.AppendReply(Self, message.From, Term, false, LogIndex.Zero, LogPosition.Zero));
                 break;
             default:

@@ -3,15 +3,21 @@ using Pryv.Consensus.Log;
 namespace Pryv.Consensus.Core;
 
 /// <summary>
-/// The log as the core sees it: the newest entries in memory, among them all that are not yet durable, the older ones
-/// behind <see cref="IEntryReader"/>. It also keeps how far the log is durable, committed and applied.
+/// The Raft core's view of the log. Recent entries, including all that are not durable yet, are kept in memory. Older entries are
+/// read through <see cref="IEntryReader"/>. Also tracks the durable, committed and applied indexes.
 /// </summary>
 internal sealed class RaftLog
 {
-    /// <summary>Committed entries that a slow state machine has not reached may take this many times the cache. Further ones are read from disk when their turn comes.</summary>
+    /// <summary>
+    /// If the state machine is slow, committed entries that wait to be applied may use this many times the cache size. Further
+    /// entries are read from disk when they are needed.
+    /// </summary>
     private const int LagFactor = 8;
 
-    /// <summary>Entries that all members have keep only this part of the cache: objects that live long make each garbage collection slower.</summary>
+    /// <summary>
+    /// Entries that all members already have may use only 1/16 of the cache, because long-lived objects slow down garbage
+    /// collection.
+    /// </summary>
     private const int SettledPart = 16;
 
     private readonly List<Entry> _recent = [];
@@ -39,29 +45,32 @@ internal sealed class RaftLog
         );
     }
 
-    /// <summary>The position before the first entry.</summary>
+    /// <summary>The index and term just before the first entry of the log.</summary>
     public LogPosition Start { get; private set; }
 
     public LogIndex Last => _recentFirst + (_recent.Count - 1);
 
-    /// <summary>What the entries in memory come to, in bytes.</summary>
+    /// <summary>The total size in bytes of the entries in memory.</summary>
     public long RecentBytes => _recentBytes;
 
-    /// <summary>Everything up to here is on this member's disk.</summary>
+    /// <summary>The index of the last entry that is durable on this member's disk.</summary>
     public LogIndex Durable { get; private set; }
 
     public LogIndex Commit { get; private set; }
 
-    /// <summary>Everything up to here has been handed out to be applied.</summary>
+    /// <summary>The index of the last entry that was passed to the state machine.</summary>
     public LogIndex Applied { get; private set; }
 
-    /// <summary>Needs no look at the disk, because votes are answered while a snapshot replaces the log there.</summary>
+    /// <summary>
+    /// The index and term of the last entry. They are kept in memory, because vote requests must be answered even while a
+    /// snapshot replaces the log on disk.
+    /// </summary>
     public LogPosition LastPosition => new(Last, _lastTerm);
 
-    /// <summary>Whether there are entries that have not been handed out to be made durable.</summary>
+    /// <summary>Whether any entries have not yet been passed to the caller for writing to disk.</summary>
     public bool HasUnpersisted => Last > _handedOut;
 
-    /// <summary>The term of an entry; null when the log does not hold it, or no longer.</summary>
+    /// <summary>Returns the term of an entry, or null if the entry is not in the log.</summary>
     public Term? TermAt(LogIndex index)
     {
         if (index == Start.Index)
@@ -79,7 +88,7 @@ internal sealed class RaftLog
 
     public bool Matches(LogPosition position) => TermAt(position.Index) == position.Term;
 
-    /// <summary>Adds entries at the end; those that replace others must differ from them in term.</summary>
+    /// <summary>Appends entries to the log. An entry that overwrites an existing entry must have a different term.</summary>
     public void Append(IReadOnlyList<Entry> entries)
     {
         if (entries.Count == 0)
@@ -98,7 +107,10 @@ internal sealed class RaftLog
         _lastTerm = entries[^1].Term;
     }
 
-    /// <summary>Entries from <paramref name="first"/> on, at least one, at most <paramref name="maxBytes"/>; empty at the end of the log.</summary>
+    /// <summary>
+    /// Reads entries starting at <paramref name="first"/>, up to <paramref name="maxBytes"/> but at least one entry. Returns an
+    /// empty list at the end of the log.
+    /// </summary>
     public IReadOnlyList<Entry> Read(LogIndex first, LogIndex last, int maxBytes)
     {
         if (first > last)
@@ -122,7 +134,7 @@ internal sealed class RaftLog
         return _recent.GetRange(from, end - from);
     }
 
-    /// <summary>What is to be made durable next; it is handed out once.</summary>
+    /// <summary>Returns the entries that must be written to disk next. Each entry is returned only once.</summary>
     public IReadOnlyList<Entry> TakeUnpersisted()
     {
         var entries = _recent.GetRange((int)(_handedOut.Next() - _recentFirst), (int)(Last - _handedOut));
@@ -130,8 +142,10 @@ internal sealed class RaftLog
         return entries;
     }
 
-    /// <summary>Everything up to <paramref name="position"/> is on disk, unless it was replaced meanwhile.</summary>
-    /// <param name="settled">All members that this one sends entries to have everything up to here.</param>
+    /// <summary>
+    /// Records that the entries up to <paramref name="position"/> are on disk, unless they were overwritten in the meantime.
+    /// </summary>
+    /// <param name="settled">The log index that all of this member's followers have reached.</param>
     public void Persisted(LogPosition position, LogIndex settled)
     {
         if (position.Index > Durable && Matches(position))
@@ -150,7 +164,9 @@ internal sealed class RaftLog
         }
     }
 
-    /// <summary>What is committed, durable here and not yet handed out to be applied; it is handed out once.</summary>
+    /// <summary>
+    /// Returns the next entries to apply, which are committed and on this member's disk. Each entry is returned only once.
+    /// </summary>
     public IReadOnlyList<Entry> TakeCommitted(int maxBytes)
     {
         var entries = Read(Applied.Next(), LogIndex.Min(Commit, Durable), maxBytes);
@@ -160,7 +176,7 @@ internal sealed class RaftLog
 
     public bool HasCommitted => LogIndex.Min(Commit, Durable) > Applied;
 
-    /// <summary>Entries up to <paramref name="start"/> have left the log's files.</summary>
+    /// <summary>Records that the entries up to <paramref name="start"/> were deleted from the log files.</summary>
     public void Compacted(LogPosition start)
     {
         InvariantException.Require(start.Index <= Applied, $"the log was cut at {start.Index}, applied is only {Applied}");
@@ -173,7 +189,7 @@ internal sealed class RaftLog
         DropOldest((int)Math.Clamp(start.Index.Next() - _recentFirst, 0, _recent.Count));
     }
 
-    /// <summary>A snapshot took the place of everything.</summary>
+    /// <summary>Discards all entries, because a snapshot has replaced them.</summary>
     public void Reset(LogPosition snapshot)
     {
         _recent.Clear();
@@ -184,7 +200,10 @@ internal sealed class RaftLog
         Durable = _handedOut = Commit = Applied = snapshot.Index;
     }
 
-    /// <summary>The last position at or before <paramref name="index"/> whose term is at most <paramref name="term"/>: where two logs may still agree.</summary>
+    /// <summary>
+    /// Returns the last position at or before <paramref name="index"/> whose term is at most <paramref name="term"/>. This is the
+    /// last position at which the leader's and the follower's logs may match.
+    /// </summary>
     public LogPosition LastAtMost(LogIndex index, Term term)
     {
         index = LogIndex.Min(index, Last);

@@ -18,7 +18,10 @@ public sealed class SeededRandom(ulong seed)
         return _state * 0x2545F4914F6CDD1DUL;
     }
 
-    /// <summary>splitmix64's finalizer: neighbouring seeds start far apart, and none starts at zero.</summary>
+    /// <summary>
+    /// Scrambles the seed with the splitmix64 finalizer, so that similar seeds give very different states and the state is never
+    /// zero.
+    /// </summary>
     private static ulong Mix(ulong value)
     {
         value += 0x9E3779B97F4A7C15UL;

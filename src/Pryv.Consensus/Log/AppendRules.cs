@@ -1,9 +1,9 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>What an append must obey; a caller that does not has a bug, and nothing is written.</summary>
+/// <summary>Validates an append to the log. A violation indicates a bug in the caller, and nothing is written.</summary>
 internal static class AppendRules
 {
-    /// <summary>Bytes of one append; a segment's offsets are 32-bit.</summary>
+    /// <summary>Maximum size of one append in bytes, because offsets in a segment file are 32-bit numbers.</summary>
     private const long MaxGroupBytes = 1024L * 1024 * 1024;
 
     public static void Require(LogContents contents, HardState? hardState, IReadOnlyList<Entry> entries)

@@ -3,7 +3,9 @@ using System.Numerics;
 
 namespace Pryv.Consensus.Log;
 
-/// <summary>CRC32C (Castagnoli), eight bytes at a time on processors that have the instruction.</summary>
+/// <summary>
+/// Computes CRC32C (Castagnoli) checksums. Processes eight bytes at a time on processors that have a CRC instruction.
+/// </summary>
 internal static class Crc32C
 {
     public const uint Seed = uint.MaxValue;

@@ -1,6 +1,6 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>The disk failed or refused; after it nothing that was not flushed before may be relied on, so the node stops.</summary>
+/// <summary>A disk operation failed. Unflushed writes may have been lost, so the node stops.</summary>
 public class DiskException : Exception
 {
     public DiskException(string message)
@@ -9,9 +9,11 @@ public class DiskException : Exception
     public DiskException(string message, Exception inner)
         : base(message, inner) { }
 
-    /// <summary>There was no room for what was to be written.</summary>
+    /// <summary>Whether the operation failed because the disk is full.</summary>
     public bool IsFull { get; init; }
 }
 
-/// <summary>The disk has no room for another file. Nothing was written, so the same may be tried again when there is room.</summary>
+/// <summary>
+/// The disk has no space for another file. Nothing was written, so the operation can be retried once space is available.
+/// </summary>
 public sealed class NoRoomException(string message) : DiskException(message);

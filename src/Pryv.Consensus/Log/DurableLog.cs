@@ -1,10 +1,10 @@
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// The durable log of one member: entries and hard state in segment files, see DESIGN.md. One thread appends, flushes,
-/// compacts and resets; any other may read what has been appended. What was appended is durable once
-/// <see cref="Flush"/> has returned. After a <see cref="DiskException"/> every further call throws it again, because
-/// nobody knows what is on the disk then. Only after a <see cref="NoRoomException"/> the log is as it was, and the same call may be made again.
+/// The durable Raft log of one member, which stores entries and hard state in segment files (see DESIGN.md). One thread appends,
+/// flushes, compacts and resets; any thread may read. Appended data is durable once <see cref="Flush"/> has returned. After a
+/// <see cref="DiskException"/>, the disk contents are unknown, so every later call throws too. The exception is
+/// <see cref="NoRoomException"/>, which leaves the log unchanged and allows a retry.
 /// </summary>
 public sealed class DurableLog : IEntryReader, IDisposable
 {
@@ -21,7 +21,7 @@ public sealed class DurableLog : IEntryReader, IDisposable
 
     public LogIdentity Identity => Look(contents => contents.Identity);
 
-    /// <summary>What stands before the first entry.</summary>
+    /// <summary>The log position and membership configuration just before the first entry.</summary>
     public LogBase Base => Look(contents => contents.Base);
 
     public HardState HardState => Look(contents => contents.HardState);
@@ -30,12 +30,14 @@ public sealed class DurableLog : IEntryReader, IDisposable
 
     public LogIndex Last => Look(contents => contents.Last);
 
-    /// <summary>The configuration entries that the log holds, ascending; the list never changes once handed out.</summary>
+    /// <summary>The log's membership configuration entries, in log order. The returned list is immutable.</summary>
     public IReadOnlyList<Entry> Configurations => Look(contents => contents.Configurations);
 
     public static bool Exists(IDisk disk) => new SegmentFolder(disk).Sequences().Count > 0;
 
-    /// <summary>Creates a log that holds nothing but <paramref name="start"/>; refuses a folder that has a log.</summary>
+    /// <summary>
+    /// Creates an empty log that begins after <paramref name="start"/>. Fails if the folder already contains a log.
+    /// </summary>
     public static DurableLog Create(IDisk disk, LogIdentity identity, LogBase start, HardState hardState, LogOptions options)
     {
         var folder = SegmentFolder.Of(disk, options);
@@ -50,7 +52,10 @@ public sealed class DurableLog : IEntryReader, IDisposable
         return new DurableLog(writer, new LogContents(writer.BeginLog(identity, 1, start, hardState)));
     }
 
-    /// <summary>Opens the log of a folder, cuts a torn tail and throws <see cref="LogDamageException"/> on any other damage.</summary>
+    /// <summary>
+    /// Opens the log in a folder and removes an incomplete last write left by a crash. Throws <see cref="LogDamageException"/>
+    /// for any other damage.
+    /// </summary>
     public static DurableLog Open(IDisk disk, LogOptions options)
     {
         var folder = SegmentFolder.Of(disk, options);
@@ -96,8 +101,8 @@ public sealed class DurableLog : IEntryReader, IDisposable
     }
 
     /// <summary>
-    /// Entries that follow <paramref name="after"/>, as <see cref="Read"/> gives them; null when the log does not hold them
-    /// (any more), however it is being cut meanwhile.
+    /// Reads the entries after <paramref name="after"/>, like <see cref="Read"/>. Returns null if the log does not contain them.
+    /// Safe to call while the log is being truncated or compacted.
     /// </summary>
     public IReadOnlyList<Entry>? TryRead(LogIndex after, LogIndex last, int maxBytes)
     {
@@ -118,8 +123,8 @@ public sealed class DurableLog : IEntryReader, IDisposable
     }
 
     /// <summary>
-    /// Writes one group: after a crash it is there as a whole or not at all. A first entry at or before
-    /// <see cref="Last"/> voids all entries from its index on.
+    /// Appends the hard state and entries atomically: after a crash, either all or none of them are in the log. If the first
+    /// entry's index is at or before <see cref="Last"/>, all existing entries from that index on are discarded.
     /// </summary>
     public void Append(HardState? hardState, IReadOnlyList<Entry> entries)
     {
@@ -133,14 +138,17 @@ public sealed class DurableLog : IEntryReader, IDisposable
         RememberFailure(() => AppendGroup(hardState, entries));
     }
 
-    /// <summary>Makes all that was appended durable. Its failure is final.</summary>
+    /// <summary>Makes all appended data durable. If the flush fails, the log can no longer be used.</summary>
     public void Flush()
     {
         ThrowIfFailed();
         RememberFailure(() => _writer.Flush(_contents.Active));
     }
 
-    /// <summary>Replaces the log by one that holds nothing but <paramref name="start"/>; a crash leaves the one or the other.</summary>
+    /// <summary>
+    /// Replaces the log with an empty log that begins after <paramref name="start"/>. A crash leaves either the old log or the
+    /// new log.
+    /// </summary>
     public void Reset(LogBase start, HardState hardState)
     {
         ThrowIfFailed();
@@ -160,7 +168,10 @@ public sealed class DurableLog : IEntryReader, IDisposable
         });
     }
 
-    /// <summary>Drops the segments that hold only entries up to <paramref name="index"/>; the one being written stays.</summary>
+    /// <summary>
+    /// Deletes the segment files that contain only entries up to <paramref name="index"/>. The segment that is being written is
+    /// always kept.
+    /// </summary>
     public void CompactTo(LogIndex index)
     {
         ThrowIfFailed();
@@ -178,8 +189,8 @@ public sealed class DurableLog : IEntryReader, IDisposable
     }
 
     /// <summary>
-    /// Forced recovery: the entries stay, the log goes on under a new identity, and a configuration entry of
-    /// <paramref name="hardState"/>'s term follows the last entry. Durable when it returns; a crash leaves the old or the new.
+    /// Gives the log a new identity for a forced recovery. Keeps all entries, and appends a configuration entry with the term of
+    /// <paramref name="hardState"/>. The change is atomic, and is durable when this method returns.
     /// </summary>
     public void Rebase(LogIdentity identity, HardState hardState, ReadOnlyMemory<byte> configuration)
     {
@@ -242,7 +253,10 @@ public sealed class DurableLog : IEntryReader, IDisposable
         TakeIn(segment, segment.End, hardState, entries);
     }
 
-    /// <summary>Takes a group that ends at <paramref name="end"/> into the contents, and the segment first if it is new.</summary>
+    /// <summary>
+    /// Adds a completed append, which ends at offset <paramref name="end"/>, to the in-memory index. If the append started a new
+    /// segment, adds that segment first.
+    /// </summary>
     private void TakeIn(Segment? begun, int end, HardState? hardState, IReadOnlyList<Entry> entries)
     {
         lock (_gate)

@@ -1,6 +1,6 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>Neighbouring entries of one segment that are read with one call.</summary>
+/// <summary>Adjacent entries in one segment file, which are read with a single call.</summary>
 internal sealed record EntryRun(Segment Segment, LogIndex First, IReadOnlyList<Slot> Slots)
 {
     public void ReadInto(List<Entry> entries)

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Pryv.Consensus.Log;
 
-/// <summary>Error numbers of Linux, as words that say what happened and what to do.</summary>
+/// <summary>Translates Linux error numbers into messages that explain what happened and what to do.</summary>
 internal static class Errno
 {
     public const int Interrupted = 4;
@@ -23,7 +23,9 @@ internal static class Errno
     public static DiskException Failure(string what, int error) =>
         new($"{what} failed: {Words(error)}") { IsFull = error is NoSpace or QuotaExceeded };
 
-    /// <summary>As <see cref="Failure"/>, for making a file: a full disk may take it later.</summary>
+    /// <summary>
+    /// Like <see cref="Failure"/>, but for creating a file. A full disk gives an exception that allows a later retry.
+    /// </summary>
     public static DiskException NotMade(string what, int error) =>
         error switch
         {

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Pryv.Consensus.Log;
 
 /// <summary>Encodes the records of one append into a buffer that is then written at once.</summary>
-/// <param name="target">Room for exactly <see cref="SizeOf"/> bytes.</param>
-/// <param name="origin">Where in the segment the buffer will stand.</param>
+/// <param name="target">The output buffer, which must have exactly <see cref="SizeOf"/> bytes.</param>
+/// <param name="origin">The offset in the segment file at which the buffer will be written.</param>
 internal ref struct GroupWriter(Span<byte> target, int origin, uint salt, long group, long flushed)
 {
     private readonly Span<byte> _target = target;

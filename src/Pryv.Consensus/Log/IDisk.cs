@@ -1,8 +1,8 @@
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// A folder of files with writes that are durable only once flushed. Every call throws <see cref="DiskException"/> when
-/// the disk refuses it. Used by the real disk (libc) and by the simulated one.
+/// A folder of files whose writes are durable only after a flush. Every method throws <see cref="DiskException"/> on a disk
+/// error. There is a real implementation (libc) and a simulated one.
 /// </summary>
 public interface IDisk
 {
@@ -23,18 +23,23 @@ public interface IDisk
     void FlushFolder();
 }
 
-/// <summary>An open file. Every call throws <see cref="DiskException"/> when the disk refuses it or does less than asked.</summary>
+/// <summary>
+/// An open file. Every method throws <see cref="DiskException"/> if the operation fails or completes only partly.
+/// </summary>
 public interface IDiskFile : IDisposable
 {
     string Name { get; }
 
     long Length { get; }
 
-    /// <summary>Fills <paramref name="buffer"/> from <paramref name="offset"/>; returns how many bytes there were before the end of the file.</summary>
+    /// <summary>
+    /// Reads into <paramref name="buffer"/>, starting at <paramref name="offset"/>. Returns the number of bytes read, which is
+    /// smaller than the buffer at the end of the file.
+    /// </summary>
     int Read(long offset, Span<byte> buffer);
 
     void Write(long offset, ReadOnlySpan<byte> bytes);
 
-    /// <summary>Makes all writes so far durable (fdatasync); its failure is final for the process.</summary>
+    /// <summary>Makes all previous writes durable (fdatasync). If the flush fails, the process must not continue.</summary>
     void Flush();
 }

@@ -1,17 +1,20 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>Reads entries that are in the log's files. Its user asks only for what lies in [First, Last].</summary>
+/// <summary>Reads entries from the log files. Callers must request only indexes in the range [First, Last].</summary>
 public interface IEntryReader
 {
-    /// <summary>Index of the first entry held; one past the base while there is none.</summary>
+    /// <summary>Index of the first stored entry. For an empty log, the index that the next entry will get.</summary>
     LogIndex First { get; }
 
-    /// <summary>Index of the last entry held; the base's index while there is none.</summary>
+    /// <summary>Index of the last stored entry. For an empty log, the index just before <c>First</c>.</summary>
     LogIndex Last { get; }
 
     /// <summary>The term of an entry in [First - 1, Last].</summary>
     Term TermAt(LogIndex index);
 
-    /// <summary>Entries from <paramref name="first"/> to at most <paramref name="last"/>, at least one, then as many as fit in <paramref name="maxBytes"/>.</summary>
+    /// <summary>
+    /// Reads the entries from <paramref name="first"/> to <paramref name="last"/> that fit in <paramref name="maxBytes"/>. Always
+    /// returns at least one entry.
+    /// </summary>
     IReadOnlyList<Entry> Read(LogIndex first, LogIndex last, int maxBytes);
 }

@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// The calls of the C library that the log stands on. .NET's own are not used, because its flush returns success when
-/// fsync fails. Offsets are 64-bit, as on every 64-bit Linux; the open flags are those that x86-64 and arm64 share.
+/// The C library functions that the Raft log uses. The .NET file API is avoided, because its flush reports success even when
+/// fsync fails. Offsets are 64-bit, as on every 64-bit Linux. The open flags have the same values on x86-64 and arm64.
 /// </summary>
 internal static unsafe partial class Libc
 {
@@ -29,7 +29,7 @@ internal static unsafe partial class Libc
     [LibraryImport(Library, EntryPoint = "lseek", SetLastError = true)]
     public static partial long Seek(SafeFileHandle file, long offset, int whence);
 
-    /// <summary>Returns the error itself and leaves errno alone.</summary>
+    /// <summary>Returns the error number directly and does not set errno.</summary>
     [LibraryImport(Library, EntryPoint = "posix_fallocate")]
     public static partial int Allocate(SafeFileHandle file, long offset, long length);
 
@@ -45,8 +45,8 @@ internal static unsafe partial class Libc
     [LibraryImport(Library, EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int MakeFolder(string path, uint mode);
 
-    /// <summary>Makes the calling thread give way to others: on Linux a thread has a priority of its own.</summary>
-    /// <param name="nice">0 is what a thread begins with, 19 gives way most.</param>
+    /// <summary>Lowers the scheduling priority of the calling thread. On Linux, each thread has its own priority.</summary>
+    /// <param name="nice">The nice value, from 0 (the default priority) to 19 (the lowest priority).</param>
     public static bool TryBeNice(int nice) => SetPriority(OneThread, 0, nice) == 0;
 
     [LibraryImport(Library, EntryPoint = "setpriority", SetLastError = true)]

@@ -1,6 +1,9 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>A real folder, through the C library. It is made with mode 0700 if there is none, its files with 0600.</summary>
+/// <summary>
+/// A folder on the real disk, accessed through the C library. A missing folder is created with mode 0700, and files are created
+/// with mode 0600.
+/// </summary>
 public sealed class LibcDisk : IDisk
 {
     private readonly string _folder;

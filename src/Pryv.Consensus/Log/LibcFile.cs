@@ -3,7 +3,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryv.Consensus.Log;
 
-/// <summary>A file of a <see cref="LibcDisk"/>. Reads may come from several threads, as they carry their offset.</summary>
+/// <summary>
+/// A file of a <see cref="LibcDisk"/>. Several threads may read concurrently, because each read specifies its own offset.
+/// </summary>
 internal sealed unsafe class LibcFile : IDiskFile
 {
     private const int ZeroesAtOnce = 1024 * 1024;
@@ -22,7 +24,7 @@ internal sealed unsafe class LibcFile : IDiskFile
 
     public long Length { get; private set; }
 
-    /// <exception cref="NoRoomException">The disk is full; there is no such file then.</exception>
+    /// <exception cref="NoRoomException">The disk is full, and the file was not created.</exception>
     public static LibcFile Create(string path, long size)
     {
         var file = new LibcFile(OpenHandle(path, Libc.ReadWrite | Libc.CreateNew), path);
@@ -78,7 +80,10 @@ internal sealed unsafe class LibcFile : IDiskFile
         return total;
     }
 
-    /// <summary>One call; a short write is a failure, as what stopped it (a full disk, a limit) stops the rest as well.</summary>
+    /// <summary>
+    /// Writes with a single system call. A partial write counts as a failure, because its cause (a full disk or a size limit)
+    /// would make a retry fail too.
+    /// </summary>
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         nint written;
@@ -108,7 +113,10 @@ internal sealed unsafe class LibcFile : IDiskFile
         Length = Math.Max(Length, offset + bytes.Length);
     }
 
-    /// <summary>Never tried again: after a failure the kernel has marked the pages clean, and a second call would lie.</summary>
+    /// <summary>
+    /// A failed flush is never retried. The kernel marks the pages as clean after the failure, so a second flush would falsely
+    /// report success.
+    /// </summary>
     public void Flush()
     {
         if (Libc.FlushData(_handle) != 0)

@@ -1,8 +1,13 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>What stands before the first entry of a log: the position of the snapshot or of the compacted entries, and the configuration in force there.</summary>
-/// <param name="Position">Index and term of the last entry that the log no longer holds; zero for a log from the start.</param>
-/// <param name="Configuration">The encoded configuration in force at that position; empty when there is none yet.</param>
+/// <summary>
+/// The starting point of a log: the position of the last entry that a snapshot or compaction has replaced, and the membership
+/// configuration at that position.
+/// </summary>
+/// <param name="Position">Index and term of the last entry that was removed from the log, or zero if none was removed.</param>
+/// <param name="Configuration">
+/// The encoded membership configuration at the log's starting position, or empty if there is none yet.
+/// </param>
 public sealed record LogBase(LogPosition Position, ReadOnlyMemory<byte> Configuration)
 {
     public static readonly LogBase Empty = new(LogPosition.Zero, ReadOnlyMemory<byte>.Empty);

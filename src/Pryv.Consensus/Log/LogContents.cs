@@ -1,11 +1,11 @@
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// What the segments of a log hold, in memory: replay and append keep it by the same rules. Not safe for several threads.
+/// The in-memory index of a log's segment files. Replay and append both update it through the same methods. Not thread-safe.
 /// </summary>
 internal sealed class LogContents(Segment first)
 {
-    /// <summary>Entries that stand further apart than this are read with two calls.</summary>
+    /// <summary>Entries that are more than this many bytes apart in the file are read with separate calls.</summary>
     private const int MaxGapBytes = 4096;
 
     private readonly List<Segment> _segments = [first];
@@ -24,7 +24,10 @@ internal sealed class LogContents(Segment first)
 
     public IReadOnlyList<Entry> Configurations => _configurations;
 
-    /// <summary>The hard state in force. What was compacted was committed, whatever the last flushed hint says.</summary>
+    /// <summary>
+    /// The current term, vote and commit index. Compacted entries always count as committed, even if the commit index on disk is
+    /// lower.
+    /// </summary>
     public HardState HardState
     {
         get => _hardState with { Commit = LogIndex.Max(_hardState.Commit, Base.Position.Index) };
@@ -33,14 +36,18 @@ internal sealed class LogContents(Segment first)
 
     public Term TermAt(LogIndex index) => SegmentOf(index).Index.TermAt(index);
 
-    /// <summary>The base that a segment has which begins after <paramref name="index"/>.</summary>
+    /// <summary>
+    /// Returns the starting position and membership configuration for a new segment that begins after <paramref name="index"/>.
+    /// </summary>
     public LogBase BaseAt(LogIndex index)
     {
         var configuration = Array.FindLast(_configurations, entry => entry.Index <= index)?.Data ?? Base.Configuration;
         return new LogBase(new LogPosition(index, TermAt(index)), configuration);
     }
 
-    /// <summary>Takes a segment in; what the ones before it hold behind its base is void.</summary>
+    /// <summary>
+    /// Adds a segment. Entries of earlier segments that lie after the new segment's starting position are discarded.
+    /// </summary>
     public void Add(Segment segment)
     {
         Cut(segment.BaseIndex.Next());
@@ -48,7 +55,9 @@ internal sealed class LogContents(Segment first)
         _hardState = segment.Header.HardState;
     }
 
-    /// <summary>Takes in an entry of the active segment; it voids all entries from its index on.</summary>
+    /// <summary>
+    /// Adds an entry of the active segment. Any existing entries with the same or a higher index are discarded.
+    /// </summary>
     public void Add(Entry entry, Slot slot)
     {
         Cut(entry.Index);
@@ -68,13 +77,16 @@ internal sealed class LogContents(Segment first)
         return removed;
     }
 
-    /// <summary>How many segments may go when entries up to <paramref name="index"/> are no longer needed.</summary>
+    /// <summary>
+    /// Returns how many segments can be deleted if the entries up to <paramref name="index"/> are no longer needed.
+    /// </summary>
     public int CountUpTo(LogIndex index)
     {
         var lowest = Active.BaseIndex;
         for (var i = _segments.Count - 1; i > 0; i--)
         {
-            // One with a lower base after it was cut by that one and cannot begin the log.
+            // If a later segment starts at a lower index, it has overwritten this segment's entries. This segment then cannot
+            // become the first segment of the log.
             lowest = LogIndex.Min(lowest, _segments[i].BaseIndex);
             if (_segments[i].BaseIndex == lowest && lowest <= index)
             {
@@ -85,7 +97,10 @@ internal sealed class LogContents(Segment first)
         return 0;
     }
 
-    /// <summary>The places of entries from <paramref name="from"/> to at most <paramref name="to"/>: one, then as many as fit.</summary>
+    /// <summary>
+    /// Returns the file locations of the entries from <paramref name="from"/> to <paramref name="to"/> that fit in the size
+    /// limit. Always includes at least one entry.
+    /// </summary>
     public IReadOnlyList<EntryRun> Locate(LogIndex from, LogIndex to, int maxBytes)
     {
         var runs = new List<EntryRun>();

@@ -1,4 +1,4 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>Whose log this is; it stands in the header of every segment.</summary>
+/// <summary>Identifies the cluster and member that own a log. Stored in the header of every segment file.</summary>
 public sealed record LogIdentity(Guid Cluster, MemberId Member, Epoch Epoch);

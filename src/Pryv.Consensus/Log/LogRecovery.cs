@@ -1,9 +1,12 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>Brings a log back from its files: finds where it begins, replays it, cuts a torn tail and reports any other damage.</summary>
+/// <summary>
+/// Recovers a log from its files. Finds the first segment, replays the entries, removes an incomplete last write and reports any
+/// other damage.
+/// </summary>
 internal sealed class LogRecovery(SegmentFolder folder)
 {
-    /// <summary>Returns what the log holds and the number of its last group, all of it durable.</summary>
+    /// <summary>Returns the log's contents and the sequence number of its last append. All returned data is durable.</summary>
     public (LogContents Contents, long LastGroup) Run()
     {
         var sequences = folder.Sequences();
@@ -30,7 +33,9 @@ internal sealed class LogRecovery(SegmentFolder folder)
         }
     }
 
-    /// <summary>Opens the segments from the one that begins the log; those before it were about to be deleted.</summary>
+    /// <summary>
+    /// Opens the log's first segment and all later segments. Earlier segment files are left over from an interrupted deletion.
+    /// </summary>
     private List<Segment> OpenFromStart(IReadOnlyList<long> sequences)
     {
         var segments = new List<Segment>();
@@ -73,7 +78,10 @@ internal sealed class LogRecovery(SegmentFolder folder)
         }
     }
 
-    /// <summary>A base below that of the first segment means that a compaction was interrupted: it had dropped more than this.</summary>
+    /// <summary>
+    /// Finds the segment that begins the log, which is the first one with the lowest starting index. Any segments before it are
+    /// left over from an interrupted compaction.
+    /// </summary>
     private static int IndexOfBegin(List<Segment> segments)
     {
         var lowest = segments.Min(segment => segment.BaseIndex);
@@ -141,7 +149,10 @@ internal sealed class LogRecovery(SegmentFolder folder)
             ? header.Identity.Cluster == before.Cluster && header.Identity.Epoch > before.Epoch
             : header.Identity == before;
 
-    /// <summary>The commit index may differ: compaction raises it without a record.</summary>
+    /// <summary>
+    /// Whether a segment's header continues the hard state of the previous segment. The commit index may differ, because
+    /// compaction raises it without writing a record.
+    /// </summary>
     private static bool HardStateContinues(HardState before, SegmentHeader header) =>
         header.Kind == SegmentKind.Rebase
             ? header.HardState.Term >= before.Term

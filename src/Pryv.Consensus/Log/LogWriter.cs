@@ -2,13 +2,16 @@ using System.Buffers;
 
 namespace Pryv.Consensus.Log;
 
-/// <summary>Writes groups and new segments to the disk and knows which groups are durable. Used by the appending thread alone.</summary>
+/// <summary>
+/// Writes record groups (one per append) and new segments to disk, and tracks which groups are durable. Only the appending thread
+/// uses this class.
+/// </summary>
 internal sealed class LogWriter(SegmentFolder folder, LogOptions options, long lastGroup)
 {
     private long _lastGroup = lastGroup;
     private long _flushedGroup = lastGroup;
 
-    /// <summary>Writes a group to a segment that has room for it, with one call.</summary>
+    /// <summary>Writes the records of one append with a single call. The segment must have enough space.</summary>
     public void Write(Segment segment, HardState? hardState, IReadOnlyList<Entry> entries)
     {
         var size = (int)GroupWriter.SizeOf(hardState, entries);
@@ -37,8 +40,9 @@ internal sealed class LogWriter(SegmentFolder folder, LogOptions options, long l
     }
 
     /// <summary>
-    /// Begins a segment with a group in it, durable when it returns. What comes before is durable first, so that only the
-    /// last segment of a log can have a torn tail; the group is in the file before its name is, so that the two come together.
+    /// Creates a segment that contains its first append, and makes it durable. Earlier segments are flushed first, so that only
+    /// the last segment can end with an incomplete write. The file gets its final name only after the append is written, so it
+    /// never appears without that data.
     /// </summary>
     public Segment Begin(
         SegmentKind kind,
@@ -57,7 +61,7 @@ internal sealed class LogWriter(SegmentFolder folder, LogOptions options, long l
         return Publish(prepared);
     }
 
-    /// <summary>Begins a log that holds nothing but its base, durable when it returns.</summary>
+    /// <summary>Creates the first segment of an empty log. The segment is durable when this method returns.</summary>
     public Segment BeginLog(LogIdentity identity, long sequence, LogBase start, HardState hardState) =>
         Publish(Prepare(SegmentKind.Start, identity, sequence, start, hardState, 0));
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Pryv.Consensus.Log;
 
-/// <summary>A record as it was read, with its place in its segment.</summary>
+/// <summary>A record that was read from a segment file, with its offset in the file.</summary>
 internal readonly record struct Record(RecordHeader Header, int Offset, ReadOnlyMemory<byte> Payload)
 {
     public const int HardStatePayload = 8;
@@ -22,8 +22,8 @@ internal readonly record struct Record(RecordHeader Header, int Offset, ReadOnly
         new(Header.Term, new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(Payload.Span)), Header.Index);
 
     /// <summary>
-    /// Reads the record at <paramref name="offset"/> of a segment, of which <paramref name="bytes"/> are the part that
-    /// starts at <paramref name="origin"/>; false when header or payload are not whole.
+    /// Reads the record at <paramref name="offset"/> in a segment file. <paramref name="bytes"/> holds the file's content
+    /// starting at <paramref name="origin"/>. Returns false if the header or payload is incomplete or corrupt.
     /// </summary>
     public static bool TryRead(ReadOnlyMemory<byte> bytes, int origin, int offset, uint salt, out Record record)
     {

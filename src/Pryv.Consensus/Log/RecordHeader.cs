@@ -3,12 +3,17 @@ using System.Buffers.Binary;
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// The fixed part of a record. Its checksum is salted with the segment and the offset, so that a copy of a record
-/// elsewhere, for example inside a command, is not taken for one.
+/// The fixed-size header of a log record. Its checksum is salted with the segment and the offset. A copy of a record at another
+/// location, for example inside a command, is therefore not mistaken for a real record.
 /// </summary>
-/// <param name="Group">Number of the append that the record belongs to; one append is replayed as a whole or not at all.</param>
-/// <param name="Behind">How many groups before this one were the last that had been flushed when this was written; at least 1.</param>
-/// <param name="Index">The entry's index; of a hard state the commit index.</param>
+/// <param name="Group">
+/// Sequence number of the append that wrote the record. An append is replayed either completely or not at all.
+/// </param>
+/// <param name="Behind">
+/// This record's append number minus the number of the last append that had been flushed when the record was written. The value
+/// is at least 1.
+/// </param>
+/// <param name="Index">The log index of the entry, or the commit index for a hard state record.</param>
 /// <param name="Length">Bytes of the payload without its padding.</param>
 internal readonly record struct RecordHeader(
     RecordType Type,
@@ -25,7 +30,7 @@ internal readonly record struct RecordHeader(
     private const int Alignment = 8;
     private const byte EndsGroupFlag = 1;
 
-    /// <summary>The last group that is known to have been flushed because this record was written after it.</summary>
+    /// <summary>The number of the last append that had been flushed when this record was written.</summary>
     public long Flushed => Group - Behind;
 
     public int RecordSize => SizeOf(Length);
@@ -50,7 +55,7 @@ internal readonly record struct RecordHeader(
         BinaryPrimitives.WriteUInt32LittleEndian(target, Checksum(target, salt, offset));
     }
 
-    /// <summary>Reads a header whose checksum holds; its payload is not looked at.</summary>
+    /// <summary>Reads a record header and verifies its checksum. The payload is not checked.</summary>
     public static bool TryRead(ReadOnlySpan<byte> source, uint salt, int offset, out RecordHeader header)
     {
         header = default;
@@ -84,7 +89,9 @@ internal readonly record struct RecordHeader(
         Crc32C.Add(Crc32C.Add(salt, (ulong)offset), bytes[4..Size]);
 }
 
-/// <summary>What a record of the log file holds. Zero is none of them, so that allocated space never looks like a record.</summary>
+/// <summary>
+/// The type of a record in a log file. Zero is not a valid type, so that preallocated space is never mistaken for a record.
+/// </summary>
 internal enum RecordType : byte
 {
     HardState = 1,

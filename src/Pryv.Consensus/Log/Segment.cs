@@ -1,6 +1,6 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>An open segment file with the index of its living entries. Its holder guards it with the log's lock.</summary>
+/// <summary>An open segment file with an index of its valid entries. Callers must hold the log's lock.</summary>
 internal sealed class Segment(IDiskFile file, SegmentHeader header)
 {
     private int _readers;
@@ -14,12 +14,12 @@ internal sealed class Segment(IDiskFile file, SegmentHeader header)
 
     public LogIndex BaseIndex => Header.Base.Position.Index;
 
-    /// <summary>Where the next group will be written.</summary>
+    /// <summary>The file offset at which the next append is written.</summary>
     public int End { get; set; } = header.Size;
 
     public int Room => Header.Capacity - End;
 
-    /// <summary>Somebody reads the file. After <see cref="Drop"/> nobody begins to.</summary>
+    /// <summary>Whether any thread is reading the file. No new reads start after <see cref="Drop"/>.</summary>
     public bool IsRead => Volatile.Read(ref _readers) > 0;
 
     /// <summary>Keeps the file open while it is read outside of the lock.</summary>

@@ -1,14 +1,16 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>The segment files of a log in their folder: which there are, how one comes to be and how it goes.</summary>
+/// <summary>Lists, creates and deletes the segment files in a log's folder.</summary>
 /// <param name="disk">The folder.</param>
-/// <param name="spare">A file that takes the place of a segment when the disk has no room for one; null where none is kept.</param>
+/// <param name="spare">
+/// A preallocated file to use if the disk has no space for a new segment, or null if no spare file is kept.
+/// </param>
 internal sealed class SegmentFolder(IDisk disk, SpareSegment? spare = null)
 {
     public static SegmentFolder Of(IDisk disk, LogOptions options) =>
         new(disk, options.KeepsSpare ? new SpareSegment(disk, options.SegmentBytes) : null);
 
-    /// <summary>Sequence numbers of the segments there are, ascending.</summary>
+    /// <summary>Returns the sequence numbers of the existing segments in ascending order.</summary>
     public IReadOnlyList<long> Sequences()
     {
         var sequences = new List<long>();
@@ -26,8 +28,10 @@ internal sealed class SegmentFolder(IDisk disk, SpareSegment? spare = null)
 
     public IDiskFile Open(long sequence) => disk.Open(SegmentName.Of(sequence));
 
-    /// <summary>Writes a new segment under a name that opening ignores; it counts only once it is published.</summary>
-    /// <exception cref="NoRoomException">The disk is full, and the log is as it was.</exception>
+    /// <summary>
+    /// Writes a new segment under a temporary name. Recovery ignores the file until it is published under its final name.
+    /// </summary>
+    /// <exception cref="NoRoomException">The disk is full, and the log is unchanged.</exception>
     public Segment Prepare(SegmentHeader header)
     {
         var file = Make(SegmentName.UnfinishedOf(header.Sequence), header.Capacity);
@@ -35,7 +39,7 @@ internal sealed class SegmentFolder(IDisk disk, SpareSegment? spare = null)
         return new Segment(file, header);
     }
 
-    /// <summary>Makes a prepared segment part of the log: its contents are on the disk before its name is.</summary>
+    /// <summary>Adds a prepared segment to the log. The file is flushed first and then renamed to its final name.</summary>
     public Segment Publish(Segment prepared)
     {
         var sequence = prepared.Header.Sequence;
@@ -46,8 +50,10 @@ internal sealed class SegmentFolder(IDisk disk, SpareSegment? spare = null)
         return new Segment(Open(sequence), prepared.Header) { End = prepared.End };
     }
 
-    /// <summary>Deletes segments one after the other, so that a crash leaves no gap between those that stay.</summary>
-    /// <param name="ascending">Their numbers, and whether somebody may still read the file.</param>
+    /// <summary>Deletes segments one at a time in order, so that a crash leaves no gap between the remaining segments.</summary>
+    /// <param name="ascending">
+    /// The sequence number of each segment in ascending order, and whether a thread may still be reading its file.
+    /// </param>
     public void Delete(IEnumerable<(long Sequence, bool IsRead)> ascending)
     {
         foreach (var (sequence, isRead) in ascending)

@@ -1,11 +1,13 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>What stands at the start of a segment: all that is needed to begin the log with it.</summary>
-/// <param name="Sequence">Counts the segments of this log from 1; never used twice.</param>
-/// <param name="FirstGroup">Number of the first group that the segment will hold.</param>
-/// <param name="Capacity">Bytes of the file; a file of another length is damaged.</param>
-/// <param name="Base">The position just before the segment's first entry and the configuration in force there.</param>
-/// <param name="HardState">The hard state in force when the segment was begun.</param>
+/// <summary>
+/// The header of a segment file. It contains everything that is needed for this segment to become the first segment of the log.
+/// </summary>
+/// <param name="Sequence">The segment's sequence number within the log. Numbers start at 1 and are never reused.</param>
+/// <param name="FirstGroup">Sequence number of the first append that is written to the segment.</param>
+/// <param name="Capacity">The file size in bytes. A file with a different size is damaged.</param>
+/// <param name="Base">The log position and membership configuration just before the segment's first entry.</param>
+/// <param name="HardState">The term, vote and commit index at the time when the segment was created.</param>
 internal sealed record SegmentHeader(
     SegmentKind Kind,
     LogIdentity Identity,
@@ -19,19 +21,23 @@ internal sealed record SegmentHeader(
     /// <summary>Salts the checksums of the segment's records.</summary>
     public uint Salt { get; } = Crc32C.Add(Crc32C.Add(Crc32C.Seed, Identity.Member.Value), (ulong)Sequence);
 
-    /// <summary>Bytes of the encoded header, which is where the records begin.</summary>
+    /// <summary>The size of the encoded header in bytes, which is also the offset of the first record.</summary>
     public int Size { get; } = SegmentHeaderCodec.SizeFor(Base.Configuration.Length);
 }
 
-/// <summary>Why a segment was begun.</summary>
+/// <summary>How a segment file relates to the previous segments of the log.</summary>
 internal enum SegmentKind : byte
 {
-    /// <summary>It goes on where the one before it ends, or cuts it at its base.</summary>
+    /// <summary>
+    /// The segment continues the previous segment. Any previous entries after its starting position are discarded.
+    /// </summary>
     Continue = 1,
 
-    /// <summary>It begins the log; whatever segments come before it are void.</summary>
+    /// <summary>The segment begins a new log. All earlier segments are obsolete.</summary>
     Start = 2,
 
-    /// <summary>It goes on as <see cref="Continue"/> does, under a new identity of a higher epoch.</summary>
+    /// <summary>
+    /// Like <see cref="Continue"/>, but the log gets a new identity with a higher epoch after a forced recovery.
+    /// </summary>
     Rebase = 3,
 }

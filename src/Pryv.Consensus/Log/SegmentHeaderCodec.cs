@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// Segment headers as bytes. Magic, format version, size and checksum stand at the same place in every version. A header
-/// fills whole blocks, so that no later write touches the block that it is in.
+/// Encodes and decodes segment headers. The magic number, format version, size and checksum have the same offsets in every format
+/// version. A header is padded to whole disk blocks, so that later writes never touch its blocks.
 /// </summary>
 internal static class SegmentHeaderCodec
 {
@@ -43,7 +43,9 @@ internal static class SegmentHeaderCodec
         return bytes;
     }
 
-    /// <summary>Reads the header of a segment file, or throws what is wrong with it.</summary>
+    /// <summary>
+    /// Reads the header of a segment file. Throws an exception that describes the problem if the header is invalid.
+    /// </summary>
     public static SegmentHeader Read(IDiskFile file)
     {
         var bytes = ReadWhole(file);

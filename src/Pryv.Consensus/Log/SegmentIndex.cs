@@ -1,6 +1,9 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>Where the living entries of a segment stand and of which terms they are: eight bytes an entry, as terms seldom change.</summary>
+/// <summary>
+/// Stores the file offset and term of each valid entry in a segment. Needs only eight bytes per entry, because terms rarely
+/// change.
+/// </summary>
 internal sealed class SegmentIndex(LogPosition start)
 {
     private readonly List<LogPosition> _termStarts = [];

@@ -10,7 +10,7 @@ internal static class SegmentName
 
     public static string Of(long sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Extension;
 
-    /// <summary>The name that a segment has until its header is on the disk.</summary>
+    /// <summary>The temporary file name that a segment has until its header is on disk.</summary>
     public static string UnfinishedOf(long sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Unfinished;
 
     public static bool IsUnfinished(string name) => name.EndsWith(Unfinished, StringComparison.Ordinal);

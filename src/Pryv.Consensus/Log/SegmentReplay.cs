@@ -1,6 +1,8 @@
 namespace Pryv.Consensus.Log;
 
-/// <summary>Replays one segment into the contents of the log, group by group, and says where what can be trusted ends.</summary>
+/// <summary>
+/// Replays one segment file into the in-memory log index, one append at a time, and finds the end of the valid data.
+/// </summary>
 internal sealed class SegmentReplay
 {
     private const int Alignment = 8;
@@ -12,7 +14,9 @@ internal sealed class SegmentReplay
     private readonly List<Record> _group = [];
     private long _flushed;
 
-    /// <param name="before">A replay that is over, if there was one: its memory is used again, since fresh pages cost as much as reading them full.</param>
+    /// <param name="before">
+    /// A finished replay whose buffer is reused, or null. Allocating new memory would cost as much as reading the file.
+    /// </param>
     public SegmentReplay(LogContents contents, Segment segment, SegmentReplay? before = null)
     {
         _contents = contents;
@@ -25,7 +29,7 @@ internal sealed class SegmentReplay
         }
     }
 
-    /// <summary>Number of the group that comes after those replayed.</summary>
+    /// <summary>Sequence number of the append that follows the last replayed append.</summary>
     public long NextGroup => _segment.Header.FirstGroup + _groupStarts.Count;
 
     public void Run()
@@ -42,9 +46,10 @@ internal sealed class SegmentReplay
     }
 
     /// <summary>
-    /// A segment was flushed before the next was begun, so all its groups are there; what may stand behind them is left of one that was cut.
+    /// Checks that a segment other than the last one contains all its appends, because it was flushed before the next segment was
+    /// created. Any data after those appends is left over from a discarded write and is allowed.
     /// </summary>
-    /// <param name="following">The first group of the next segment.</param>
+    /// <param name="following">Sequence number of the first append in the next segment.</param>
     public void RequireCleanEnd(long following)
     {
         if (NextGroup < following && Rest.ContainsAnyExcept((byte)0))
@@ -54,8 +59,9 @@ internal sealed class SegmentReplay
     }
 
     /// <summary>
-    /// Cuts what a crash left of the groups that were being written, and makes the others durable: they may have come
-    /// from the page cache of a process that died before, or whose flush failed, so they are written again.
+    /// Erases any incomplete append that a crash left at the end of the segment. Then rewrites and flushes the complete appends
+    /// that are not known to be durable. These may exist only in the page cache, if the previous process died or its flush
+    /// failed.
     /// </summary>
     public void RepairEnd()
     {
@@ -76,7 +82,11 @@ internal sealed class SegmentReplay
         _segment.File.Flush();
     }
 
-    /// <summary>But for one that begins a log, a segment got its name when its first group was on the disk with it; its base may cut what only that group replaces.</summary>
+    /// <summary>
+    /// Checks that the segment contains its first append, which is flushed before the file gets its final name. The append is
+    /// required, because the segment may discard earlier entries that only this append replaces. A segment that begins a log may
+    /// be empty.
+    /// </summary>
     private void RequireFirstGroup()
     {
         if (_groupStarts.Count == 0 && _segment.Header.Kind != SegmentKind.Start)
@@ -90,7 +100,10 @@ internal sealed class SegmentReplay
 
     private Span<byte> Rest => _bytes.AsSpan(_segment.End);
 
-    /// <summary>A group that does not hold was flushed once if any later record was written after the flush of it.</summary>
+    /// <summary>
+    /// Checks that the invalid data at the end of the segment is only an incomplete write. If a later record shows that this data
+    /// had already been flushed, the file is corrupt.
+    /// </summary>
     private void RequireNoFlushedGroupBehindEnd()
     {
         for (
@@ -112,7 +125,10 @@ internal sealed class SegmentReplay
         }
     }
 
-    /// <summary>The first place from an offset on where a record may stand: most of a segment often is zeroes, and a header's last bytes never are.</summary>
+    /// <summary>
+    /// Skips zero bytes to find the next offset at which a record could start. Most of a segment is often zeros, but the last
+    /// bytes of a record header never are.
+    /// </summary>
     private int FirstPossible(int offset)
     {
         var zeroes = _bytes.AsSpan(Math.Min(offset, _bytes.Length)).IndexOfAnyExcept((byte)0);
@@ -127,8 +143,9 @@ internal sealed class SegmentReplay
         {
             if (record.Header.Group < NextGroup)
             {
-                // It is left of a group that was torn and cut, by a start whose flush failed: the zeroes over it never reached the disk, and
-                // the next start found them in the page cache. Another group has its number since.
+                // This record is left over from an incomplete append whose number has since been reused. An earlier recovery
+                // overwrote the record with zeros, but its flush failed. The next recovery saw the zeros in the page cache,
+                // although they never reached the disk.
                 return false;
             }
 
@@ -162,7 +179,7 @@ internal sealed class SegmentReplay
             throw Damage(record.Offset, $"entry {index} stands behind entry {_contents.Last}");
         }
 
-        // What is kept in memory must not keep the whole segment's bytes alive.
+        // Copy configuration data, because it stays in memory and would otherwise keep the whole segment buffer alive.
         var data = record.Kind == EntryKind.Configuration ? record.Payload.ToArray() : record.Payload;
         _contents.Add(record.ToEntry() with { Data = data }, new Slot(record.Offset, record.Header.Length));
     }

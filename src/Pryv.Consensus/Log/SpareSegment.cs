@@ -1,8 +1,8 @@
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// A file as large as a segment, which nothing but the log can use. It becomes the next segment when the disk is full, and the next segment that the
-/// log no longer needs takes its place. So a log that is compacted goes on without the free space of its disk.
+/// A preallocated file that becomes the next log segment when the disk is full. The next segment that the log no longer needs
+/// then becomes the new spare file. As long as the log is compacted, it can therefore continue without free disk space.
 /// </summary>
 internal sealed class SpareSegment(IDisk disk, long size)
 {
@@ -11,7 +11,7 @@ internal sealed class SpareSegment(IDisk disk, long size)
 
     private bool _isThere = IsWhole(disk, size);
 
-    /// <summary>Makes one if there is none. On a full disk there will be one later.</summary>
+    /// <summary>Creates the spare file if it is missing. If the disk is full, the spare file is obtained later.</summary>
     public void Keep()
     {
         if (_isThere)
@@ -26,11 +26,13 @@ internal sealed class SpareSegment(IDisk disk, long size)
         }
         catch (NoRoomException)
         {
-            // The segment that is deleted next becomes the spare one.
+            // The disk is full. The next segment that is no longer needed will become the spare file.
         }
     }
 
-    /// <summary>Gives the file another name and fills it with zeroes; null when there is none of that size.</summary>
+    /// <summary>
+    /// Renames the spare file and fills it with zeros. Returns null if there is no spare file of the requested size.
+    /// </summary>
     public IDiskFile? Use(string name, long bytes)
     {
         if (!_isThere || bytes != size)
@@ -51,7 +53,8 @@ internal sealed class SpareSegment(IDisk disk, long size)
         }
         catch (DiskException failure) when (failure.IsFull)
         {
-            // Some file systems need new space also for what is written over. What the file had is free then, and the log has lost nothing.
+            // Some file systems need free space even to overwrite existing data. Delete the spare file to free its space. The
+            // file holds no log data, so nothing is lost.
             file.Dispose();
             disk.Delete(name);
             throw new NoRoomException(failure.Message);
@@ -60,7 +63,9 @@ internal sealed class SpareSegment(IDisk disk, long size)
         return file;
     }
 
-    /// <summary>Takes a segment that nobody needs or reads any more, unless there is a spare one or it has another size.</summary>
+    /// <summary>
+    /// Turns an unused segment into the spare file. Fails if a spare file already exists or the segment has a different size.
+    /// </summary>
     public bool TryReplaceBy(string segment)
     {
         if (_isThere || !IsOfSize(segment))
@@ -72,7 +77,10 @@ internal sealed class SpareSegment(IDisk disk, long size)
         return _isThere = true;
     }
 
-    /// <summary>A power cut may leave one that has no space, or not all; it goes, and another one is made.</summary>
+    /// <summary>
+    /// Whether the spare file is fully allocated. A power failure can leave it partly allocated, and it must then be deleted and
+    /// created again.
+    /// </summary>
     private static bool IsWhole(IDisk disk, long size)
     {
         if (!disk.List().Contains(Name))

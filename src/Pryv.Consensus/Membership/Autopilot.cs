@@ -3,13 +3,16 @@ using System.Collections.Immutable;
 namespace Pryv.Consensus.Membership;
 
 /// <summary>
-/// Who should vote. Two voters come about only when asked for: one becomes three in one joint change once two learners
-/// are ready; a dead voter is swapped for a ready learner; the set of voters never shrinks by itself; when a voter
-/// leaves three, one voter and one learner stay.
+/// Decides which Raft members are voters. A single voter grows directly to three once two learners (non-voting members) are
+/// ready; two voters exist only on request. A dead voter is replaced by a ready learner. The number of voters never shrinks
+/// automatically, but if one of three voters is removed, one voter and one learner remain.
 /// </summary>
 public static class Autopilot
 {
-    /// <summary>The change to make now, or null. A joint configuration waits for its end.</summary>
+    /// <summary>
+    /// Returns the membership change to make now, or null. No change is made while a previous change (a joint configuration) is
+    /// in progress.
+    /// </summary>
     public static AutopilotDecision? Decide(
         Configuration configuration,
         MemberId leader,
@@ -24,7 +27,9 @@ public static class Autopilot
                 ?? PromoteAsked(configuration, view, policy)
                 ?? Grow(configuration, view, policy);
 
-    /// <summary>The change that takes <paramref name="leaving"/> out and leaves a sensible set of voters.</summary>
+    /// <summary>
+    /// Returns the membership change that removes <paramref name="leaving"/> and leaves a suitable number of voters.
+    /// </summary>
     public static AutopilotDecision Remove(
         Configuration configuration,
         MemberId leaving,
@@ -66,8 +71,9 @@ public static class Autopilot
     }
 
     /// <summary>
-    /// The change that brings a node back as a new member after it lost its log. An old member that votes stays until the
-    /// new one has caught up, because without it an even number of voters would be left; it cannot vote any more, so it does no harm.
+    /// Returns the membership change that adds a node again, with a new member id, after it has lost its log. If its old member
+    /// is a voter, that member stays until the new one has caught up, to avoid an even number of voters. This is harmless,
+    /// because the old member can no longer cast votes.
     /// </summary>
     public static AutopilotDecision Replace(Configuration configuration, Member newcomer)
     {
@@ -117,7 +123,10 @@ public static class Autopilot
             );
     }
 
-    /// <summary>A voter that is not to vote any more keeps its vote until a learner can take it.</summary>
+    /// <summary>
+    /// Replaces a voter that should no longer vote. The voter stays until a learner (non-voting member) is ready to take its
+    /// place.
+    /// </summary>
     private static AutopilotDecision? SwapRelieved(
         Configuration configuration,
         Func<MemberId, MemberView> view,
@@ -161,7 +170,10 @@ public static class Autopilot
             );
     }
 
-    /// <summary>Learners that may vote now; those of failure domains with few voters first, then by id, so that the choice is the same each time.</summary>
+    /// <summary>
+    /// Returns the learners that are ready to become voters. Learners in failure domains with few voters come first. Ties are
+    /// broken by id, so that the choice is deterministic.
+    /// </summary>
     private static IEnumerable<Member> Ready(Configuration configuration, Func<MemberId, MemberView> view, AutopilotPolicy policy)
     {
         var votersIn = configuration.Voters.GroupBy(m => policy.ZoneOf(m.Id)).ToDictionary(g => g.Key, g => g.Count());
@@ -182,13 +194,13 @@ public static class Autopilot
     private static MemberChange.Put Demote(Member member) => new(member with { Role = MemberRole.Learner });
 }
 
-/// <summary>A change of the configuration and why.</summary>
+/// <summary>A membership change and the reason for it.</summary>
 public sealed record AutopilotDecision(IReadOnlyCollection<MemberChange> Changes, string Reason);
 
-/// <summary>What the host of a replica tells autopilot.</summary>
+/// <summary>The settings for automatic voter management (autopilot), supplied by the application.</summary>
 public sealed record AutopilotPolicy
 {
-    /// <summary>How many voters there shall be once there are members enough: 3 or 5.</summary>
+    /// <summary>The desired number of voters once the cluster has enough members: 3 or 5.</summary>
     public int TargetVoters { get; init; } = 3;
 
     /// <summary>How long a learner must have been caught up before it becomes a voter, in ticks.</summary>
@@ -197,10 +209,13 @@ public sealed record AutopilotPolicy
     /// <summary>How long a voter must have been silent before a caught-up learner takes its place, in ticks.</summary>
     public int DeadTicks { get; init; } = 1000;
 
-    /// <summary>How many entries a member that counts as caught up may lack.</summary>
+    /// <summary>Maximum number of entries by which a member may lag and still count as caught up.</summary>
     public int CaughtUpEntries { get; init; } = 256;
 
-    /// <summary>Members that have all that a voter needs besides the log (the host's keys); null when nothing else is needed.</summary>
+    /// <summary>
+    /// The members that meet the application's additional requirements for voters, such as having the cluster's keys. Null if
+    /// there are no such requirements.
+    /// </summary>
     public ImmutableHashSet<MemberId>? Prepared { get; init; }
 
     /// <summary>The failure domain of each member; voters are spread over them.</summary>
@@ -211,7 +226,9 @@ public sealed record AutopilotPolicy
     public string ZoneOf(MemberId id) => Zones.GetValueOrDefault(id, string.Empty);
 }
 
-/// <summary>What autopilot knows of a member.</summary>
-/// <param name="StableTicks">How long it has been caught up without a break; 0 when it is not.</param>
-/// <param name="SilentTicks">How long it has not been heard of.</param>
+/// <summary>The health of a member, as input for automatic voter management (autopilot).</summary>
+/// <param name="StableTicks">
+/// Number of ticks for which the member has been continuously caught up with the leader, or 0 if it is behind.
+/// </param>
+/// <param name="SilentTicks">Number of ticks since the leader last heard from the member.</param>
 public readonly record struct MemberView(int StableTicks, int SilentTicks);

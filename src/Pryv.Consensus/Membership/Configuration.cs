@@ -4,13 +4,16 @@ using Pryv.Consensus.Quorum;
 namespace Pryv.Consensus.Membership;
 
 /// <summary>
-/// Who belongs to the cluster. While the set of voters changes it is joint: decisions then need a majority of the
-/// voters before and of those after the change (Raft, section 6). A configuration is in force from the moment its
-/// entry is in the log, committed or not.
+/// The members of the Raft cluster. While the set of voters changes, the configuration is "joint": decisions need a majority of
+/// both the old and the new voters (Raft, section 6). A configuration applies as soon as its entry is in the log, even before it
+/// is committed.
 /// </summary>
 public sealed class Configuration
 {
-    /// <summary>The host adds at most nine by itself (<see cref="Observers.TreeShape.Members"/>). The rest is room for members that operators ask for, and for former members of nodes that came back.</summary>
+    /// <summary>
+    /// Maximum number of Raft members. The daemon adds at most nine automatically (<see cref="Observers.TreeShape.Members"/>).
+    /// The rest are for members that operators request, and for the old member ids of nodes that have rejoined.
+    /// </summary>
     public const int MaxMembers = 32;
 
     public static readonly Configuration Empty = new([], []);
@@ -23,13 +26,13 @@ public sealed class Configuration
         All = Members.Values.Concat(Outgoing.Values.Where(m => !Members.ContainsKey(m.Id))).ToImmutableArray();
     }
 
-    /// <summary>The members after the change; all members when no change is under way.</summary>
+    /// <summary>The cluster's members. During a membership change, these are the members after the change.</summary>
     public ImmutableSortedDictionary<MemberId, Member> Members { get; }
 
-    /// <summary>The voters before the change; empty when none is under way.</summary>
+    /// <summary>The previous voters during a membership change. Empty if no change is in progress.</summary>
     public ImmutableSortedDictionary<MemberId, Member> Outgoing { get; }
 
-    /// <summary>Members and outgoing voters: all that the log is sent to.</summary>
+    /// <summary>All members that receive the log, including voters that are being removed.</summary>
     public ImmutableArray<Member> All { get; }
 
     public JointQuorum Quorum { get; }
@@ -47,8 +50,8 @@ public sealed class Configuration
     public Member? Find(MemberId id) => Members.TryGetValue(id, out var member) ? member : Outgoing.GetValueOrDefault(id);
 
     /// <summary>
-    /// The configuration that carries out <paramref name="changes"/>: joint when the set of voters differs, plain
-    /// otherwise. This one stays as it is. Null, with the reason, when the changes make no sense.
+    /// Returns a new configuration with <paramref name="changes"/> applied. If the set of voters changes, the result is a joint
+    /// configuration (old and new voters). If the changes are invalid, returns null and gives the reason.
     /// </summary>
     public Configuration? Change(IReadOnlyCollection<MemberChange> changes, out string? refusal)
     {
@@ -74,7 +77,9 @@ public sealed class Configuration
         return new Configuration(members.Values, sameVoters ? [] : Voters);
     }
 
-    /// <summary>The end of a joint change: the new voters alone.</summary>
+    /// <summary>
+    /// Returns the configuration that completes a membership change. It keeps the new members and drops the outgoing voters.
+    /// </summary>
     public Configuration Leave() => new(Members.Values, []);
 
     private static string? WhyNot(ImmutableSortedDictionary<MemberId, Member> members)

@@ -1,29 +1,44 @@
 namespace Pryv.Consensus.Observers;
 
-/// <summary>How wide the tree is.</summary>
+/// <summary>The fan-out limits of the replication tree through which observer nodes receive the cluster state.</summary>
 public static class TreeShape
 {
-    /// <summary>Voters and candidates that the leader takes in by itself; later nodes observe.</summary>
+    /// <summary>
+    /// Maximum number of nodes that the leader adds to the Raft group automatically. Further nodes become observers, which only
+    /// copy the state.
+    /// </summary>
     public const int Members = 9;
 
-    /// <summary>What an upstream serves at most.</summary>
+    /// <summary>Maximum number of observer nodes that may replicate from one node.</summary>
     public const int MaxChildren = 32;
 
-    /// <summary>What it is planned for: half, so that the children of a lost one find room elsewhere.</summary>
+    /// <summary>
+    /// The planned number of observers per upstream node. This is half the maximum, so that other nodes can take over the
+    /// observers of a failed node.
+    /// </summary>
     public const int PlannedChildren = 16;
 
-    /// <summary>What the leader serves while there are other members: its work must not grow with the cluster.</summary>
+    /// <summary>
+    /// Maximum number of observers that replicate from the leader if other Raft members exist. The limit keeps the leader's load
+    /// from growing with the cluster.
+    /// </summary>
     public const int LeaderChildren = 4;
 
-    /// <summary>How many observers of a datacenter without members pull from afar; the others pull from them.</summary>
+    /// <summary>
+    /// In a datacenter without Raft members, this many observers replicate from other datacenters. The remaining observers
+    /// replicate locally from them.
+    /// </summary>
     public const int RemoteRoots = 2;
 
-    /// <summary>How many a node may serve now.</summary>
-    /// <param name="leads">Whether it is the leader.</param>
-    /// <param name="members">How many members there are, itself among them.</param>
+    /// <summary>Returns the maximum number of observers that may replicate from a node.</summary>
+    /// <param name="leads">Whether the node is the leader.</param>
+    /// <param name="members">The number of Raft members, including this node.</param>
     public static int Capacity(bool leads, int members) => leads && members > 1 ? LeaderChildren : MaxChildren;
 
-    /// <summary>How many observers pull from the members themselves. It does not depend on who leads, or a change of leader would move the whole tree.</summary>
+    /// <summary>
+    /// Returns how many observers replicate directly from Raft members. The number does not depend on which member is the leader,
+    /// so that a leader change does not rearrange the replication tree.
+    /// </summary>
     public static int TopWidth(int membersInZone) =>
         membersInZone switch
         {
@@ -32,7 +47,10 @@ public static class TreeShape
             _ => PlannedChildren * (membersInZone - 1),
         };
 
-    /// <summary>The level of the observer with this rank, the index of the level's first one, and that of the level above; level 0 pulls from members.</summary>
+    /// <summary>
+    /// Returns the level in the replication tree of the observer with the given rank. Also returns the ranks at which this level
+    /// and the level above it start. Level 0 replicates directly from Raft members.
+    /// </summary>
     public static (int Level, int First, int FirstAbove) LevelOf(int rank, int topWidth)
     {
         var (level, first, above, width) = (0, 0, 0, topWidth);

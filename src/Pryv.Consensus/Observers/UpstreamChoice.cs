@@ -1,6 +1,9 @@
 namespace Pryv.Consensus.Observers;
 
-/// <summary>Which of the candidates is tried next: the first that has not failed lately. Each failure doubles how long one is left alone, up to a bound.</summary>
+/// <summary>
+/// Chooses the node from which an observer replicates: the first candidate that has not failed recently. Each failure doubles
+/// that candidate's backoff, up to a limit.
+/// </summary>
 public sealed class UpstreamChoice
 {
     public static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
@@ -8,7 +11,9 @@ public sealed class UpstreamChoice
 
     private Dictionary<string, (int Failures, TimeSpan Until)> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>The one to try now; or none, and how long to wait until one may be tried.</summary>
+    /// <summary>
+    /// Returns the upstream node to try now. If all candidates are in backoff, returns null and the time to wait.
+    /// </summary>
     public (TreeNode? Upstream, TimeSpan Wait) Next(IReadOnlyList<TreeNode> candidates, TimeSpan now)
     {
         _failed = _failed
@@ -20,23 +25,25 @@ public sealed class UpstreamChoice
             : (null, candidates.Min(c => _failed[c.Node].Until) - now);
     }
 
-    /// <summary>Whether one that would be better than <paramref name="current"/> may be tried again.</summary>
+    /// <summary>Whether a candidate that is preferred over <paramref name="current"/> may be tried again.</summary>
     public bool HasBetter(IReadOnlyList<TreeNode> candidates, string current, TimeSpan now) =>
         candidates.TakeWhile(c => c.Node != current).Any(c => !IsLeftAlone(c.Node, now));
 
-    /// <param name="node">Whom it is about.</param>
-    /// <param name="now">Any clock that only goes forward.</param>
-    /// <param name="jitter">From 0 to 1, so that those who lost one upstream do not come back at once.</param>
+    /// <param name="node">The id of the node that failed.</param>
+    /// <param name="now">The current time on a monotonic clock.</param>
+    /// <param name="jitter">
+    /// A random number from 0 to 1, so that observers that lost the same upstream node do not all retry at the same time.
+    /// </param>
     public void Failed(string node, TimeSpan now, double jitter)
     {
         var failures = _failed.GetValueOrDefault(node).Failures + 1;
         _failed[node] = (failures, now + Pause(failures, jitter));
     }
 
-    /// <summary>It served; an earlier failure counts no more.</summary>
+    /// <summary>Records a successful connection to the node, and clears its earlier failures.</summary>
     public void Served(string node) => _failed.Remove(node);
 
-    /// <summary>Half of the pause is fixed, half is chance.</summary>
+    /// <summary>Returns the backoff delay. Half of the delay is fixed, and the other half is random.</summary>
     public static TimeSpan Pause(int failures, double jitter)
     {
         var full = FirstPause * Math.Pow(2, Math.Min(failures - 1, 16));

@@ -1,22 +1,27 @@
 namespace Pryv.Consensus.Observers;
 
 /// <summary>
-/// From whom an observer may pull, best first. The observers of a datacenter are ordered by id and laid out like a heap:
-/// the first ones pull from members, the next from those, and so on. An observer pulls only from members and from
-/// observers with a lower id. That order is the same for all and for good, so there is no cycle, whatever list of nodes
-/// each one goes by; and within one list each step leads to a higher level, so the way to a member is short.
+/// Lists the nodes from which an observer may replicate, best first. A datacenter's observers are sorted by id and arranged like
+/// a heap: the first level replicates from Raft members, and each further level from the level above. An observer uses only Raft
+/// members and observers with a lower id. Ids never change, so no cycle can form even if observers have different node lists.
+/// With the same list, each hop goes up a level, so the path to a member is short.
 /// </summary>
 public static class UpstreamPlan
 {
-    /// <summary>More are not needed: who finds none of these fails for another reason.</summary>
+    /// <summary>
+    /// Maximum number of upstream candidates. If this many are unreachable, the problem lies elsewhere and more candidates would
+    /// not help.
+    /// </summary>
     public const int MaxCandidates = 24;
 
     private const int MaxOfLevel = 8;
 
-    /// <param name="self">The id of the one that looks.</param>
-    /// <param name="zone">Its datacenter.</param>
-    /// <param name="nodes">All that may serve, from its own copy of the state.</param>
-    /// <param name="leader">Who leads, when known: it is asked last.</param>
+    /// <param name="self">The id of the observer that needs an upstream node.</param>
+    /// <param name="zone">The observer's datacenter.</param>
+    /// <param name="nodes">
+    /// All nodes that could serve as an upstream, according to the observer's copy of the cluster state.
+    /// </param>
+    /// <param name="leader">The id of the leader, if known. The leader is tried last.</param>
     public static IReadOnlyList<TreeNode> Candidates(
         string self,
         string zone,
@@ -38,10 +43,15 @@ public static class UpstreamPlan
         return [.. Above(self, peers, top).Concat(members).Take(MaxCandidates)];
     }
 
-    /// <summary>The order that keeps the tree free of cycles.</summary>
+    /// <summary>
+    /// Whether one observer may serve as the upstream of another. Requiring a lower id prevents replication cycles.
+    /// </summary>
     public static bool Precedes(string upstream, string observer) => string.CompareOrdinal(upstream, observer) < 0;
 
-    /// <summary>Observers of the levels above, the planned upstream first; none on the top level.</summary>
+    /// <summary>
+    /// Returns the observers on higher levels of the replication tree, starting with the planned upstream node. Empty for an
+    /// observer on the top level.
+    /// </summary>
     private static IEnumerable<TreeNode> Above(string self, List<TreeNode> peers, int top)
     {
         var rank = peers.Count;
@@ -57,11 +67,17 @@ public static class UpstreamPlan
         return sameLevel.Concat(higher).Where(n => n != planned).Prepend(planned);
     }
 
-    /// <summary>Members nearby before those afar; the leader, who has other work, after the others of its kind.</summary>
+    /// <summary>
+    /// Ranks a Raft member as an upstream node. Members in the same datacenter come first. Within the local and the remote group,
+    /// the leader comes last, because it has other work.
+    /// </summary>
     private static int Distance(TreeNode member, string zone, string? leader) =>
         (member.Zone == zone ? 0 : 2) + (member.Node == leader ? 1 : 0);
 
-    /// <summary>The same for the same pair everywhere and else evenly spread (FNV-1a with a final mix), so that each member gets its share and keeps it when others go.</summary>
+    /// <summary>
+    /// Hashes a pair of node ids (FNV-1a with a final mix) for rendezvous hashing. Observers are thus spread evenly over the
+    /// members, and keep their member when other members leave.
+    /// </summary>
     private static ulong Weight(string self, string other)
     {
         var hash = 14695981039346656037UL;

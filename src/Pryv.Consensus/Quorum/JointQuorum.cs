@@ -1,6 +1,9 @@
 namespace Pryv.Consensus.Quorum;
 
-/// <summary>Agreement of the new and, while a change is under way, of the old voters too (Raft, section 6).</summary>
+/// <summary>
+/// A quorum that needs a majority of the current voters. During a membership change, it also needs a majority of the old voters
+/// (Raft, section 6).
+/// </summary>
 public readonly record struct JointQuorum(MajorityQuorum Incoming, MajorityQuorum Outgoing)
 {
     public LogIndex Committed(Func<MemberId, LogIndex> acknowledged) =>

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace Pryv.Consensus.Quorum;
 
-/// <summary>A set of voters and the two questions that it answers. The empty set agrees to everything, so that it has no say in a joint decision.</summary>
+/// <summary>
+/// A set of voters that decides commits and elections by majority. An empty set agrees to everything, so that it has no effect
+/// when combined with another set in a joint quorum.
+/// </summary>
 public readonly record struct MajorityQuorum(ImmutableArray<MemberId> Voters)
 {
     /// <summary>The highest index that a majority has acknowledged.</summary>
@@ -23,7 +26,10 @@ public readonly record struct MajorityQuorum(ImmutableArray<MemberId> Voters)
         return new LogIndex(indexes[(Voters.Length - 1) / 2]);
     }
 
-    /// <summary>Whether the vote is won, lost or open; <paramref name="vote"/> gives null for who has not answered.</summary>
+    /// <summary>
+    /// Returns whether the election is won, lost or pending. <paramref name="vote"/> returns null for a member that has not
+    /// answered.
+    /// </summary>
     public VoteResult Result(Func<MemberId, bool?> vote)
     {
         if (Voters.IsEmpty)
@@ -50,10 +56,10 @@ public readonly record struct MajorityQuorum(ImmutableArray<MemberId> Voters)
     }
 }
 
-/// <summary>What the votes so far say.</summary>
+/// <summary>The result of an election, based on the votes received so far.</summary>
 public enum VoteResult
 {
-    /// <summary>Neither a majority for nor one against can be told yet.</summary>
+    /// <summary>Too few members have answered to decide the election.</summary>
     Pending,
     Lost,
     Won,

@@ -3,7 +3,7 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Keeps for autopilot how long each member has been caught up.</summary>
+/// <summary>Tracks how long each member has been caught up with the leader, as input for automatic voter management.</summary>
 internal sealed class MemberWatch
 {
     private readonly Dictionary<MemberId, MemberView> _views = [];
@@ -12,7 +12,9 @@ internal sealed class MemberWatch
 
     public void Clear() => _views.Clear();
 
-    /// <summary><paramref name="ticks"/> have passed since the last look.</summary>
+    /// <summary>
+    /// Updates how long each member has been caught up. <paramref name="ticks"/> is the time since the previous call.
+    /// </summary>
     public void Look(IReadOnlyList<MemberProgress> members, LogIndex commit, int ticks, AutopilotPolicy policy, int silenceLimit)
     {
         foreach (var member in members)

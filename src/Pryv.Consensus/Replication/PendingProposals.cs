@@ -1,13 +1,19 @@
 namespace Pryv.Consensus.Replication;
 
-/// <summary>The proposals of a leadership that are not committed yet, in log order. Each knows its term: leadership may go and come back between two looks.</summary>
+/// <summary>
+/// The leader's uncommitted proposals, in log order. Each proposal records its term, because the member may lose and regain
+/// leadership between two checks.
+/// </summary>
 internal sealed class PendingProposals
 {
     private readonly Queue<(LogIndex Index, Term Term, long Token)> _waiting = new();
 
     public void Add(LogIndex index, Term term, long token) => _waiting.Enqueue((index, term, token));
 
-    /// <summary>Those up to <paramref name="last"/>, which is committed: their results answer them.</summary>
+    /// <summary>
+    /// Removes and returns the proposals up to the committed index <paramref name="last"/>. Their callers get a reply once the
+    /// entries are applied.
+    /// </summary>
     public IReadOnlyList<(LogIndex Index, long Token)> Commit(LogIndex last)
     {
         List<(LogIndex Index, long Token)>? committed = null;
@@ -20,7 +26,10 @@ internal sealed class PendingProposals
         return committed ?? (IReadOnlyList<(LogIndex Index, long Token)>)[];
     }
 
-    /// <summary>Only proposals of the term that is led now are still known: others may be committed by the next leader, or replaced.</summary>
+    /// <summary>
+    /// Reports an unknown outcome for proposals from terms in which this member is no longer the leader. The next leader may
+    /// either commit or overwrite these proposals.
+    /// </summary>
     public IEnumerable<ReplicaEffect> Lose(Term? led)
     {
         while (_waiting.TryPeek(out var proposal) && proposal.Term != led)

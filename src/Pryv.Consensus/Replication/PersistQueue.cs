@@ -3,8 +3,8 @@ using Pryv.Consensus.Core;
 namespace Pryv.Consensus.Replication;
 
 /// <summary>
-/// At most one write of the log is under way; all that comes meanwhile becomes the next one, so that any number of
-/// proposals shares one flush.
+/// Allows only one log write at a time. Entries that arrive during a write are combined into the next write, so that many
+/// proposals share one flush.
 /// </summary>
 internal sealed class PersistQueue
 {
@@ -13,13 +13,13 @@ internal sealed class PersistQueue
     private long _number;
     private int _ticksUnderWay;
 
-    /// <summary>Nothing waits to become durable.</summary>
+    /// <summary>Whether no write is in progress or queued.</summary>
     public bool IsIdle => _underWay is null && _next is null;
 
-    /// <summary>Entries wait whose write has not begun.</summary>
+    /// <summary>Whether entries are queued for a write that has not started yet.</summary>
     public bool HoldsEntries => _next?.Entries.Count > 0;
 
-    /// <summary>A tick has passed. Returns how many have passed since the current write began.</summary>
+    /// <summary>Counts one timer tick. Returns the number of ticks since the current write started.</summary>
     public int Tick() => _underWay is null ? 0 : ++_ticksUnderWay;
 
     public void Add(Ready ready)
@@ -30,7 +30,7 @@ internal sealed class PersistQueue
         _next.Messages.AddRange(ready.MessagesAfterPersist);
     }
 
-    /// <summary>The write to begin now; null while one is under way or nothing waits.</summary>
+    /// <summary>Returns the next write to start, or null if a write is in progress or nothing is queued.</summary>
     public ReplicaEffect.Persist? Begin()
     {
         if (_underWay is not null || _next is null)
@@ -42,7 +42,10 @@ internal sealed class PersistQueue
         return new ReplicaEffect.Persist(++_number, _underWay.HardState, _underWay.Entries);
     }
 
-    /// <summary>The write under way is durable: the position that the log reaches by it, if it had entries, and the messages that waited for it.</summary>
+    /// <summary>
+    /// Marks the current write as durable. Returns the position of its last entry, if it had entries, and the messages that were
+    /// waiting for the write.
+    /// </summary>
     public (LogPosition? Reached, IReadOnlyList<Message> Messages) Complete(long batch)
     {
         InvariantException.Require(_underWay is not null && batch == _number, $"batch {batch} is not under way");
@@ -60,7 +63,10 @@ internal sealed class PersistQueue
 
         public List<Message> Messages { get; } = [];
 
-        /// <summary>Entries that replace waiting ones take their place, and the replaced ones never reach the disk.</summary>
+        /// <summary>
+        /// Queues entries for the next write. Queued entries that the new entries overwrite are dropped and never written to
+        /// disk.
+        /// </summary>
         public void Add(IReadOnlyList<Entry> entries)
         {
             if (entries.Count == 0)

@@ -1,20 +1,24 @@
 namespace Pryv.Consensus.Replication;
 
-/// <summary>What became of a proposal.</summary>
+/// <summary>The outcome of a proposed command.</summary>
 public enum ProposalStatus
 {
-    /// <summary>Committed and applied.</summary>
+    /// <summary>The proposal was committed and applied.</summary>
     Applied,
 
-    /// <summary>Not taken: this member does not lead.</summary>
+    /// <summary>The proposal was rejected because this member is not the leader.</summary>
     NotLeader,
 
-    /// <summary>Not taken for now: too much is uncommitted, or leadership is being handed over.</summary>
+    /// <summary>
+    /// The proposal was rejected temporarily, because too many entries are uncommitted or a leadership transfer is in progress.
+    /// </summary>
     Busy,
 
-    /// <summary>Not taken: a change that makes no sense.</summary>
+    /// <summary>The proposal was rejected because it is an invalid membership change.</summary>
     Invalid,
 
-    /// <summary>Leadership was lost meanwhile: it may come to be applied or not.</summary>
+    /// <summary>
+    /// This member lost leadership before the proposal was committed. The proposal may or may not be applied later.
+    /// </summary>
     Unknown,
 }

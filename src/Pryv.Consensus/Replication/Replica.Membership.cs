@@ -3,7 +3,9 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Changes of the members, by operators and by autopilot, and leadership handed over.</summary>
+/// <summary>
+/// Handles leadership transfers, and membership changes requested by operators or by automatic voter management.
+/// </summary>
 public sealed partial class Replica
 {
     private void RunAutopilot()
@@ -64,7 +66,10 @@ public sealed partial class Replica
         );
     }
 
-    /// <summary>A change is done when the plain configuration that it leads to is committed; a leader that removed itself has stepped down by then.</summary>
+    /// <summary>
+    /// Completes a membership change once its final configuration is committed. If the leader removed itself, it has already
+    /// stepped down at this point.
+    /// </summary>
     private void FinishChange()
     {
         if (

@@ -2,7 +2,7 @@ using Pryv.Consensus.Core;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Checkpoints, and both ends of sending a snapshot.</summary>
+/// <summary>Handles state machine checkpoints, and the sending and receiving of snapshots.</summary>
 public sealed partial class Replica
 {
     private void OnRoomWanted()
@@ -21,7 +21,10 @@ public sealed partial class Replica
         }
     }
 
-    /// <summary>On a full disk nothing stays for members that are behind: they can have a snapshot, and this member cannot go on otherwise.</summary>
+    /// <summary>
+    /// Compacts the log after a checkpoint. If the disk is full, no entries are kept for lagging members. They can catch up from
+    /// a snapshot, whereas this member cannot continue without space.
+    /// </summary>
     private void OnCheckpointed(ReplicaEvent.Checkpointed done)
     {
         _checkpointUnderWay = false;
@@ -61,7 +64,7 @@ public sealed partial class Replica
 
     private void OnChunkStored(ReplicaEvent.ChunkStored stored)
     {
-        // Without an answer the leader sends the piece again after a while, when there may be room.
+        // If the chunk could not be stored, send no reply. The leader resends the chunk later, when disk space may be available.
         if (!_receiver.Stored(stored.Snapshot) || !Core.MayInstall(stored.Snapshot.Position) || stored.Next is not { } next)
         {
             return;
@@ -83,7 +86,10 @@ public sealed partial class Replica
         }
     }
 
-    /// <summary>Waiting entries belong to the log that the snapshot replaces. They are written first, or they would end up in the new log.</summary>
+    /// <summary>
+    /// Starts installing a snapshot after the queued entries are written. Those entries belong to the old log, and would
+    /// otherwise end up in the new log.
+    /// </summary>
     private void BeginInstall()
     {
         if (_toInstall is { } snapshot && !_persist.HoldsEntries)

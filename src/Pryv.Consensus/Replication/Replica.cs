@@ -5,8 +5,9 @@ using Pryv.Consensus.Membership;
 namespace Pryv.Consensus.Replication;
 
 /// <summary>
-/// One member: the core with what it needs around it, and still no clock, disk or network. <see cref="Step"/> takes what
-/// happened, <see cref="Drain"/> gives what is to be done. Production and the simulator run this very code; one thread at a time.
+/// One Raft member: the Raft core plus the logic around it, without clock, disk or network access. <see cref="Step"/> accepts
+/// events, and <see cref="Drain"/> returns the actions to carry out. Production and the simulator run the same code. Not
+/// thread-safe.
 /// </summary>
 public sealed partial class Replica
 {
@@ -32,15 +33,22 @@ public sealed partial class Replica
     private Term? _led;
 
     /// <summary>Starts a member from its log.</summary>
-    /// <param name="identity">Whose log it is.</param>
+    /// <param name="identity">Identifies the cluster and member that own the log.</param>
     /// <param name="log">The log on disk.</param>
-    /// <param name="start">What stands before its first entry.</param>
-    /// <param name="configurations">Its configuration entries, ascending.</param>
-    /// <param name="hardState">As last made durable.</param>
-    /// <param name="applied">How far the state machine is; not before <paramref name="start"/>.</param>
-    /// <param name="options">Timing and bounds.</param>
-    /// <param name="seed">For election timeouts and the ids of reads; different on each member and at each start.</param>
-    /// <exception cref="InvariantException">The log lacks what is committed or applied, or the state machine what the log no longer holds.</exception>
+    /// <param name="start">The log position and membership configuration just before the log's first entry.</param>
+    /// <param name="configurations">The log's membership configuration entries, in log order.</param>
+    /// <param name="hardState">The term, vote and commit index that were last written to disk.</param>
+    /// <param name="applied">
+    /// The last log index that the state machine has applied. Must not be before <paramref name="start"/>.
+    /// </param>
+    /// <param name="options">The timing settings and limits.</param>
+    /// <param name="seed">
+    /// The random seed for election timeouts and read request ids. Must differ between members and between restarts.
+    /// </param>
+    /// <exception cref="InvariantException">
+    /// The log is missing committed or applied entries, or the state machine is missing entries that were already removed from
+    /// the log.
+    /// </exception>
     public Replica(
         LogIdentity identity,
         IEntryReader log,
@@ -56,17 +64,21 @@ public sealed partial class Replica
         Core = new RaftCore(identity.Member, _options.Raft, log, start, configurations, hardState, applied, seed);
         _senders = new SnapshotSenders(_options);
         Applied = Core.Applied;
-        // The state machine may not have made durable what it applied before this start; only a checkpoint tells.
+        // Entries that the state machine applied before this restart may not be durable yet. Only the next checkpoint guarantees
+        // that they are.
         _checkpointed = Core.Start.Index;
     }
 
-    /// <summary>To look at, not to change.</summary>
+    /// <summary>The Raft core. Callers may inspect it but must not modify it.</summary>
     public RaftCore Core { get; }
 
-    /// <summary>The state machine has applied everything up to here.</summary>
+    /// <summary>The index of the last entry that the state machine has applied.</summary>
     public LogIndex Applied { get; private set; }
 
-    /// <summary>What autopilot last decided, for people; null when it did nothing in this leadership.</summary>
+    /// <summary>
+    /// A readable description of the last automatic membership change. Null if there was none since this member became the
+    /// leader.
+    /// </summary>
     public string? LastDecision { get; private set; }
 
     public MemberView View(MemberId member) => _watch.View(member);
@@ -137,7 +149,7 @@ public sealed partial class Replica
         }
     }
 
-    /// <summary>What is to be done now, in order; each is handed out once.</summary>
+    /// <summary>Returns the actions that the caller must carry out, in order. Each action is returned only once.</summary>
     public IReadOnlyList<ReplicaEffect> Drain()
     {
         LoseLeadership();
@@ -151,7 +163,8 @@ public sealed partial class Replica
             _effects.Add(write);
         }
 
-        // The write goes first, because it takes longer and other members wait for it.
+        // Entries are applied only after the log write has been requested, because the write takes longer and other members wait
+        // for it.
         _effects.AddRange(_applies);
         _applies.Clear();
         FinishChange();
@@ -167,7 +180,10 @@ public sealed partial class Replica
         return taken;
     }
 
-    /// <summary>Bounded, and not while a snapshot takes the state machine's place.</summary>
+    /// <summary>
+    /// Whether another batch of entries may be applied. The number of batches in progress is limited, and none may start while a
+    /// snapshot is being installed.
+    /// </summary>
     private bool MayApply => _appliesUnderWay < _options.MaxAppliesUnderWay && !Core.IsInstalling;
 
     private void Take(Ready ready)
@@ -194,7 +210,7 @@ public sealed partial class Replica
             OnReadOutcome(read);
         }
 
-        // Nothing may change a received snapshot while it is being installed.
+        // Drop incoming chunks while a snapshot is being installed, because they could modify that snapshot.
         foreach (var chunk in Core.IsInstalling ? [] : ready.Chunks)
         {
             _effects.AddRange(_receiver.Take(chunk));
@@ -203,7 +219,7 @@ public sealed partial class Replica
         _senders.Want(ready.SnapshotsWanted, Core.Start.Index);
     }
 
-    /// <summary>Sends messages that waited until everything before them was on disk.</summary>
+    /// <summary>Sends the messages that were waiting for a disk write to finish.</summary>
     private void Release(IReadOnlyList<Message> messages)
     {
         foreach (var message in messages)
@@ -225,7 +241,8 @@ public sealed partial class Replica
         Core.Tick();
         if (Core.IsStalled)
         {
-            // The disk neither fails nor returns. Leader and followers still hear each other, so nothing else would end this leadership.
+            // The disk write is hanging, so give up leadership. Heartbeats still work, so the followers would never elect another
+            // leader on their own.
             Core.MakeWay();
         }
 
@@ -328,7 +345,10 @@ public sealed partial class Replica
         }
     }
 
-    /// <summary>Ends what belongs to a former leadership. This member may lead again already, in a later term.</summary>
+    /// <summary>
+    /// Cleans up the pending work from a term in which this member was the leader. The member may already be the leader again in
+    /// a later term.
+    /// </summary>
     private void LoseLeadership()
     {
         Term? led = Core.Role == RaftRole.Leader ? Core.Term : null;

@@ -2,20 +2,29 @@ using Pryv.Consensus.Core;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Everything that a replica wants done. Persist, InstallSnapshot and Compact are carried out one after the other in the order given, and so are Apply and InstallSnapshot.</summary>
+/// <summary>
+/// An action that a Raft replica asks its caller to carry out. Persist, InstallSnapshot and Compact must run sequentially in the
+/// given order. The same applies to Apply and InstallSnapshot.
+/// </summary>
 public abstract record ReplicaEffect
 {
-    /// <summary>May be lost, doubled or late.</summary>
+    /// <summary>Sends a message to another member. The message may be lost, duplicated or delayed.</summary>
     public sealed record Send(Message Message) : ReplicaEffect;
 
-    /// <summary>Append to the log and flush, then <see cref="ReplicaEvent.Persisted"/>. There is at most one under way.</summary>
+    /// <summary>
+    /// Appends to the log and flushes it. The result is <see cref="ReplicaEvent.Persisted"/>. At most one such write is in
+    /// progress at a time.
+    /// </summary>
     public sealed record Persist(long Batch, HardState? HardState, IReadOnlyList<Entry> Entries) : ReplicaEffect;
 
-    /// <summary>Apply in order, then <see cref="ReplicaEvent.Applied"/>, and answer those who proposed some of them here.</summary>
+    /// <summary>
+    /// Applies entries in order, and replies to the local callers that proposed them. The result is
+    /// <see cref="ReplicaEvent.Applied"/>.
+    /// </summary>
     public sealed record Apply(IReadOnlyList<Entry> Entries, IReadOnlyList<(LogIndex Index, long Token)> Proposals)
         : ReplicaEffect
     {
-        /// <param name="results">One for each entry, in order.</param>
+        /// <param name="results">The state machine's result for each entry, in order.</param>
         public IEnumerable<ProposalDone> Answers(IReadOnlyList<object?> results)
         {
             InvariantException.Require(
@@ -35,23 +44,35 @@ public abstract record ReplicaEffect
     public sealed record ProposalDone(long Token, ProposalStatus Status, LogIndex Index, object? Result, string? Reason)
         : ReplicaEffect;
 
-    /// <summary>The state as applied here now may be read; null when leadership could not be confirmed.</summary>
+    /// <summary>
+    /// Reports that a linearizable read may now be served from the local state. The index is null if leadership could not be
+    /// confirmed.
+    /// </summary>
     public sealed record ReadDone(long Token, LogIndex? Index) : ReplicaEffect;
 
-    /// <summary>Make the state machine durable, then <see cref="ReplicaEvent.Checkpointed"/>.</summary>
+    /// <summary>Makes the state machine durable. The result is <see cref="ReplicaEvent.Checkpointed"/>.</summary>
     public sealed record Checkpoint : ReplicaEffect;
 
     /// <summary>Drop whole segments of the log up to <paramref name="Index"/>.</summary>
     public sealed record Compact(LogIndex Index) : ReplicaEffect;
 
-    /// <summary>Copy the state machine, then <see cref="ReplicaEvent.SnapshotTaken"/> or <see cref="ReplicaEvent.SnapshotFailed"/>; copies before may go.</summary>
+    /// <summary>
+    /// Takes a snapshot of the state machine. Earlier snapshots may be deleted. The result is
+    /// <see cref="ReplicaEvent.SnapshotTaken"/> or <see cref="ReplicaEvent.SnapshotFailed"/>.
+    /// </summary>
     public sealed record TakeSnapshot : ReplicaEffect;
 
     public sealed record LoadChunk(MemberId To, SnapshotMeta Snapshot, long Offset, int Length) : ReplicaEffect;
 
-    /// <summary>Keep a piece, then <see cref="ReplicaEvent.ChunkStored"/>. Pieces of earlier snapshots may go. A piece without data only asks how far the others reach.</summary>
+    /// <summary>
+    /// Stores a snapshot chunk. Chunks of earlier snapshots may be deleted. An empty chunk only asks how many bytes are stored.
+    /// The result is <see cref="ReplicaEvent.ChunkStored"/>.
+    /// </summary>
     public sealed record StoreChunk(SnapshotMeta Snapshot, long Offset, ReadOnlyMemory<byte> Data) : ReplicaEffect;
 
-    /// <summary>Put the received snapshot in the state machine's place and make it the log's base, then <see cref="ReplicaEvent.SnapshotInstalled"/>.</summary>
+    /// <summary>
+    /// Replaces the state machine with the received snapshot, and restarts the log at the snapshot's position. The result is
+    /// <see cref="ReplicaEvent.SnapshotInstalled"/>.
+    /// </summary>
     public sealed record InstallSnapshot(SnapshotMeta Snapshot) : ReplicaEffect;
 }

@@ -3,7 +3,9 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Everything that can happen to a replica. Tokens are the caller's and come back with the answer.</summary>
+/// <summary>
+/// An input to a Raft replica. The caller chooses a token for each request, and the reply carries the same token.
+/// </summary>
 public abstract record ReplicaEvent
 {
     public sealed record Ticked : ReplicaEvent;
@@ -16,26 +18,30 @@ public abstract record ReplicaEvent
 
     public sealed record ChangeAsked(long Token, IReadOnlyCollection<MemberChange> Changes) : ReplicaEvent;
 
-    /// <summary>Take a member out, with what autopilot finds sensible for the others.</summary>
+    /// <summary>Requests the removal of a member. The roles of the remaining members are adjusted automatically.</summary>
     public sealed record RemovalAsked(long Token, MemberId Member) : ReplicaEvent;
 
-    /// <summary>Hand leadership over, to the best voter when <paramref name="Target"/> is none.</summary>
+    /// <summary>
+    /// Requests a leadership transfer. If <paramref name="Target"/> is not set, the most suitable voter is chosen.
+    /// </summary>
     public sealed record TransferAsked(long Token, MemberId Target) : ReplicaEvent;
 
     public sealed record TimingChanged(int HeartbeatTicks, int ElectionTicks) : ReplicaEvent;
 
     public sealed record PolicyChanged(AutopilotPolicy Policy) : ReplicaEvent;
 
-    /// <summary>A <see cref="ReplicaEffect.Persist"/> is durable.</summary>
+    /// <summary>The write requested by <see cref="ReplicaEffect.Persist"/> is now durable.</summary>
     public sealed record Persisted(long Batch) : ReplicaEvent;
 
-    /// <summary>The disk has no room for the next entries: the log is to be as short as it can.</summary>
+    /// <summary>The disk has no space for new entries, so the log must be compacted as far as possible.</summary>
     public sealed record RoomWanted : ReplicaEvent;
 
     /// <summary>A <see cref="ReplicaEffect.Apply"/> is done.</summary>
     public sealed record Applied(LogIndex Last) : ReplicaEvent;
 
-    /// <summary>The state machine is durable up to <paramref name="Index"/> by its own means.</summary>
+    /// <summary>
+    /// The state machine has stored its state durably up to <paramref name="Index"/>, and no longer needs those log entries.
+    /// </summary>
     public sealed record Checkpointed(LogIndex Index) : ReplicaEvent;
 
     public sealed record SnapshotTaken(SnapshotMeta Snapshot) : ReplicaEvent;
@@ -44,10 +50,13 @@ public abstract record ReplicaEvent
 
     public sealed record ChunkLoaded(MemberId To, SnapshotMeta Snapshot, long Offset, ReadOnlyMemory<byte> Data) : ReplicaEvent;
 
-    /// <summary>The received pieces of the snapshot reach up to <paramref name="Next"/> without a gap; null when there was no room for the last one.</summary>
+    /// <summary>
+    /// The first <paramref name="Next"/> bytes of the snapshot are stored. The value is null if the disk had no space for the
+    /// last chunk.
+    /// </summary>
     public sealed record ChunkStored(SnapshotMeta Snapshot, long? Next) : ReplicaEvent;
 
-    /// <summary>State machine and log begin at the snapshot now, durably.</summary>
+    /// <summary>The snapshot was installed durably. The state machine holds its data, and the log starts after it.</summary>
     public sealed record SnapshotInstalled(SnapshotMeta Snapshot) : ReplicaEvent;
 
     /// <summary>The received snapshot was damaged and has been deleted.</summary>

@@ -2,7 +2,10 @@ using Pryv.Consensus.Core;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>The follower's side of snapshots: one piece is stored at a time; the sender repeats what was dropped meanwhile.</summary>
+/// <summary>
+/// Receives a snapshot on a follower, storing one chunk at a time. Chunks that arrive in the meantime are dropped, and the leader
+/// sends them again.
+/// </summary>
 internal sealed class SnapshotReceiver
 {
     private SnapshotMeta? _storing;
@@ -18,10 +21,12 @@ internal sealed class SnapshotReceiver
         yield return new ReplicaEffect.StoreChunk(chunk.Snapshot, chunk.Offset, chunk.Data);
     }
 
-    /// <summary>The received pieces were deleted.</summary>
+    /// <summary>Resets the receiver after the received snapshot chunks were deleted.</summary>
     public void Reset() => _storing = null;
 
-    /// <summary>The piece is stored; false when it is not the one that was given out.</summary>
+    /// <summary>
+    /// Records that a chunk was stored. Returns false if the receiver was not waiting for a chunk of this snapshot.
+    /// </summary>
     public bool Stored(SnapshotMeta snapshot)
     {
         var expected = _storing == snapshot;

@@ -2,17 +2,20 @@ using Pryv.Consensus.Core;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Sends one snapshot to one member, piece after piece; the member's answers say where to go on, so that a break costs one piece.</summary>
-/// <param name="to">Who gets it.</param>
-/// <param name="snapshot">What it gets.</param>
-/// <param name="wasGivenUp">Whether the sending before this one got no answer.</param>
-/// <param name="options">Times and sizes.</param>
+/// <summary>
+/// Sends one snapshot to one member, chunk by chunk. Each reply gives the offset at which to continue, so an interruption loses
+/// only one chunk.
+/// </summary>
+/// <param name="to">The member that receives the snapshot.</param>
+/// <param name="snapshot">The snapshot to send.</param>
+/// <param name="wasGivenUp">Whether the previous transfer to this member was abandoned because the member did not reply.</param>
+/// <param name="options">The timeouts and chunk size.</param>
 internal sealed class SnapshotSender(MemberId to, SnapshotMeta snapshot, bool wasGivenUp, ReplicaOptions options)
 {
-    /// <summary>After this many pieces without an answer the sending is given up.</summary>
+    /// <summary>The snapshot transfer is abandoned after this many retries without a reply.</summary>
     private const int MaxRetries = 20;
 
-    /// <summary>After this many the log is no longer kept for the member.</summary>
+    /// <summary>After this many retries without a reply, the leader stops retaining log entries for the member.</summary>
     private const int PinnedRetries = 3;
 
     private int _silentTicks;
@@ -25,17 +28,22 @@ internal sealed class SnapshotSender(MemberId to, SnapshotMeta snapshot, bool wa
 
     public bool IsGivenUp => _retries > MaxRetries;
 
-    /// <summary>Whether the log must keep all entries after this snapshot. For a member that does not answer it need not.</summary>
+    /// <summary>
+    /// Whether the log must retain all entries after this snapshot. Entries are not retained for a member that does not reply.
+    /// </summary>
     public bool PinsLog => _retries < PinnedRetries && (HasAnswered || !wasGivenUp);
 
-    /// <summary>Whether the member has said how far it is, in this sending.</summary>
+    /// <summary>Whether the member has reported its progress during this snapshot transfer.</summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>The first message asks how far the member is.</summary>
+    /// <summary>Builds the first message, which asks the member how much of the snapshot it already has.</summary>
     public Message Probe(MemberId self, Term term) =>
         new Message.SnapshotChunk(self, To, term, Snapshot, 0, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>The member has everything before <paramref name="next"/>: what to load for it, or null when it has all or had said so before.</summary>
+    /// <summary>
+    /// Records that the member has received the first <paramref name="next"/> bytes. Returns the request to load the next chunk,
+    /// or null if the transfer is complete or the reply is a duplicate.
+    /// </summary>
     public ReplicaEffect.LoadChunk? Answered(long next)
     {
         if (next == _offset)
@@ -47,7 +55,7 @@ internal sealed class SnapshotSender(MemberId to, SnapshotMeta snapshot, bool wa
         return LoadNext();
     }
 
-    /// <summary>One tick without an answer; after some the piece, or the question, goes out again.</summary>
+    /// <summary>Counts one tick without a reply. Returns true when it is time to send the last message again.</summary>
     public bool TickIsRetry()
     {
         if (++_silentTicks < options.ChunkRetryTicks)

@@ -2,7 +2,10 @@ using Pryv.Consensus.Core;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>The leader's side of snapshots: takes one when somebody needs it and sends it to a bounded number of members at a time.</summary>
+/// <summary>
+/// Manages snapshot transfers on the leader. Takes a snapshot when a member needs one, and limits the number of concurrent
+/// transfers.
+/// </summary>
 internal sealed class SnapshotSenders(ReplicaOptions options)
 {
     private readonly Dictionary<MemberId, SnapshotSender> _senders = [];
@@ -13,15 +16,19 @@ internal sealed class SnapshotSenders(ReplicaOptions options)
     private int _pauseTicks;
 
     /// <summary>
-    /// The log must not be cut past here while a snapshot is being taken or is on its way, or its receivers would need another
-    /// one at once. Those who do not answer hold nothing back: a member that is gone must not let the log grow for ever.
+    /// The log must not be compacted beyond this index while a snapshot is being taken or sent. Otherwise its receivers would
+    /// immediately need another snapshot. Unresponsive members are ignored, so that a dead member cannot make the log grow
+    /// forever.
     /// </summary>
     public LogIndex? NeededFrom =>
         _isTaking ? LogIndex.Zero : _senders.Values.Where(s => s.PinsLog).Select(s => (LogIndex?)s.Snapshot.Position.Index).Min();
 
-    /// <summary>These members need a snapshot. A sending is given up when the log no longer has the entries after its snapshot.</summary>
-    /// <param name="members">Who they are.</param>
-    /// <param name="start">Where the log begins.</param>
+    /// <summary>
+    /// Records that the given members need a snapshot. A transfer is abandoned if the log no longer has the entries that follow
+    /// its snapshot.
+    /// </summary>
+    /// <param name="members">The members that need a snapshot.</param>
+    /// <param name="start">The index at which the log begins.</param>
     public void Want(IEnumerable<MemberId> members, LogIndex start)
     {
         foreach (var member in members.Where(m => Find(m) is not { } sender || sender.Snapshot.Position.Index < start))
@@ -37,7 +44,9 @@ internal sealed class SnapshotSenders(ReplicaOptions options)
         _available = snapshot;
     }
 
-    /// <summary>Those who wait are tried again later.</summary>
+    /// <summary>
+    /// Handles a failure to take a snapshot. Returns the members that were waiting for it, so that they can be retried later.
+    /// </summary>
     public IReadOnlyList<MemberId> TakingFailed()
     {
         _isTaking = false;
@@ -56,7 +65,9 @@ internal sealed class SnapshotSenders(ReplicaOptions options)
         _waiting.Clear();
     }
 
-    /// <summary>Starts sending when there is a snapshot that the log continues; otherwise has one taken.</summary>
+    /// <summary>
+    /// Starts the transfers if a snapshot exists and the log has all entries after it. Otherwise requests a new snapshot.
+    /// </summary>
     public IEnumerable<ReplicaEffect> Begin(RaftCore core)
     {
         if (_waiting.Count == 0 || _isTaking || _pauseTicks > 0)
@@ -83,7 +94,10 @@ internal sealed class SnapshotSenders(ReplicaOptions options)
         }
     }
 
-    /// <summary>Drops sendings that are done or not needed and repeats unanswered questions. Returns the members that were given up.</summary>
+    /// <summary>
+    /// Removes snapshot transfers that are finished or no longer needed, and retries unanswered messages. Returns the members
+    /// whose transfers were abandoned.
+    /// </summary>
     public IReadOnlyList<MemberId> Tick(RaftCore core, ICollection<ReplicaEffect> effects)
     {
         _pauseTicks = Math.Max(0, _pauseTicks - 1);
@@ -101,7 +115,8 @@ internal sealed class SnapshotSenders(ReplicaOptions options)
             }
             else if (sender.Snapshot.Position.Index < core.Start.Index)
             {
-                // The log was cut meanwhile and lacks entries after this snapshot, so the member needs a newer one.
+                // The log has since been compacted and lacks entries that follow this snapshot, so the member needs a newer
+                // snapshot.
                 _senders.Remove(member);
                 _waiting.Add(member);
             }

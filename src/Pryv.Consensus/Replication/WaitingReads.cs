@@ -1,6 +1,6 @@
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Reads whose index is known and that wait until it is applied here.</summary>
+/// <summary>Linearizable reads that are waiting for this member to apply the log up to their read index.</summary>
 internal sealed class WaitingReads
 {
     private readonly PriorityQueue<long, LogIndex> _waiting = new();

@@ -3,12 +3,12 @@ using Pryv.Consensus.Log;
 namespace Pryv.Consensus.Runner;
 
 /// <summary>
-/// Starts threads with a low priority, for work that no reply waits for. .NET's own priorities have no effect on Linux.
-/// Whoever hands out such work waits when there is too much of it, so it is never put off for good.
+/// Starts low-priority threads for work that no client is waiting for. .NET thread priorities have no effect on Linux. Callers
+/// wait when too much background work is queued, so the work cannot be postponed forever.
 /// </summary>
 public static class BackgroundThread
 {
-    /// <summary>About a tenth of the share of a usual thread.</summary>
+    /// <summary>This nice value gives a thread about a tenth of the CPU share of a normal thread.</summary>
     private const int Nice = 10;
 
     public static Thread Start(string name, Action run)

@@ -1,8 +1,8 @@
 namespace Pryv.Consensus.Runner;
 
 /// <summary>
-/// Joins small writes. A thread that handles several messages or answers at once opens a batch around them. Code that would write
-/// something for each of them calls <see cref="AtEnd"/> instead, and one write at the end carries all.
+/// Combines small writes. A thread opens a batch before it handles several messages. The handlers call <see cref="AtEnd"/>
+/// instead of writing immediately, and a single write at the end of the batch sends all their data.
 /// </summary>
 public static class Batch
 {
@@ -12,7 +12,7 @@ public static class Batch
     [ThreadStatic]
     private static bool _isOpen;
 
-    /// <summary>Begins a batch on this thread. One within another is part of it.</summary>
+    /// <summary>Begins a batch on this thread. A nested batch becomes part of the outer batch.</summary>
     public static Scope Begin()
     {
         var begun = new Scope(isOutermost: !_isOpen);
@@ -20,8 +20,10 @@ public static class Batch
         return begun;
     }
 
-    /// <summary>Does the work at the end of this thread's batch, or at once when there is none.</summary>
-    /// <param name="work">Runs once, however often it is passed here. It must not throw.</param>
+    /// <summary>Runs the action at the end of this thread's batch, or immediately if no batch is open.</summary>
+    /// <param name="work">
+    /// The action, which must not throw. It runs only once per batch, even if it is passed several times.
+    /// </param>
     public static void AtEnd(Action work)
     {
         if (!_isOpen)
@@ -34,7 +36,7 @@ public static class Batch
         }
     }
 
-    /// <summary>Ends the batch.</summary>
+    /// <summary>Ends the batch when disposed.</summary>
     public readonly ref struct Scope(bool isOutermost)
     {
         public void Dispose()

@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace Pryv.Consensus.Runner;
 
 /// <summary>
-/// Lets one thread sleep until others have work for it (futex, Linux). A thread that <see cref="Monitor.Pulse"/> wakes runs into locks that the
-/// waking thread still holds, and sleeps again on each. That happened up to four times, and a lone write took an eighth longer.
+/// Lets one thread sleep until other threads have work for it, using a Linux futex. <see cref="Monitor.Pulse"/> is avoided,
+/// because the woken thread blocks again on locks that the waking thread still holds. That happened up to four times per wake-up,
+/// and made a single write an eighth slower.
 /// </summary>
 internal sealed unsafe partial class Doorbell
 {
@@ -16,10 +17,13 @@ internal sealed unsafe partial class Doorbell
     private const int WakePrivate = 129;
     private static readonly nint Futex = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 202 : 98;
 
-    /// <summary>One number. It is pinned because the kernel knows it by its address.</summary>
+    /// <summary>The futex word. The array is pinned, because the kernel identifies a futex by its address.</summary>
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
 
-    /// <summary>Wakes the sleeper. If nobody sleeps, the next sleep ends at once. Add the work before you ring.</summary>
+    /// <summary>
+    /// Wakes the sleeping thread. If no thread is sleeping, the next sleep returns immediately. Queue the work before calling
+    /// this method.
+    /// </summary>
     public void Ring()
     {
         if (Interlocked.Exchange(ref _state[0], Rung) == Asleep)
@@ -28,7 +32,10 @@ internal sealed unsafe partial class Doorbell
         }
     }
 
-    /// <summary>Sleeps until it rings, or not at all if it has rung since the last sleep. Only one thread may sleep here, and it may wake for nothing.</summary>
+    /// <summary>
+    /// Sleeps until another thread calls Ring. Returns immediately if Ring was called since the last sleep. Only one thread may
+    /// call this method, and spurious wake-ups are possible.
+    /// </summary>
     /// <param name="milliseconds">The longest sleep, or <see cref="Timeout.Infinite"/>.</param>
     public void Sleep(int milliseconds)
     {
@@ -38,17 +45,17 @@ internal sealed unsafe partial class Doorbell
             Call(WaitPrivate, Asleep, milliseconds == Timeout.Infinite ? null : &longest);
         }
 
-        // This comes before the sleeper looks for work, so that work added after its look rings again.
+        // Reset the state before the woken thread checks for work, so that work added after the check triggers another wake-up.
         Interlocked.Exchange(ref _state[0], Quiet);
     }
 
     private void Call(int operation, int value, Span* longest) =>
         _ = SystemCall(Futex, (int*)Marshal.UnsafeAddrOfPinnedArrayElement(_state, 0), operation, value, longest);
 
-    /// <summary>futex(2). Whatever it returns, the sleeper looks again.</summary>
+    /// <summary>Calls futex(2). The result can be ignored, because the woken thread always checks for work again.</summary>
     [LibraryImport("libc", EntryPoint = "syscall")]
     private static partial nint SystemCall(nint number, int* address, nint operation, nint value, Span* longest);
 
-    /// <summary>struct timespec, a length of time by the clock that nobody sets.</summary>
+    /// <summary>A struct timespec that holds a duration on the monotonic clock.</summary>
     private readonly record struct Span(long Seconds, long Nanoseconds);
 }

@@ -3,11 +3,14 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Runner;
 
-/// <summary>Carries messages to other members. It never blocks: what it cannot take it drops, and Raft repeats.</summary>
+/// <summary>
+/// Sends Raft messages to other members. Sending never blocks. Messages that cannot be queued are dropped, and Raft sends them
+/// again.
+/// </summary>
 public interface ITransport
 {
     void Send(Message message);
 
-    /// <summary>The members that messages may be for from now on.</summary>
+    /// <summary>Sets the members to which messages may be sent from now on.</summary>
     void Update(Configuration configuration);
 }

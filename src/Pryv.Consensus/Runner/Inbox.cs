@@ -2,7 +2,10 @@ using Pryv.Consensus.Replication;
 
 namespace Pryv.Consensus.Runner;
 
-/// <summary>Events that wait for the replica's thread. Messages past the bound are dropped, as on a network. Other events are bounded by those who add them.</summary>
+/// <summary>
+/// The queue of events for the replica's thread. Raft messages are dropped when the queue is full, as a network might drop them.
+/// Callers must limit the number of other events themselves.
+/// </summary>
 internal sealed class Inbox(int maxMessages)
 {
     private readonly Lock _gate = new();
@@ -30,7 +33,10 @@ internal sealed class Inbox(int maxMessages)
         _bell.Ring();
     }
 
-    /// <summary>Takes everything that waits, or nothing after <paramref name="milliseconds"/>; false once stopped. <paramref name="batch"/> is emptied and reused.</summary>
+    /// <summary>
+    /// Moves all queued events into <paramref name="batch"/>, which is cleared first. Waits at most
+    /// <paramref name="milliseconds"/> for an event. Returns false once the inbox is stopped.
+    /// </summary>
     public bool Take(ref List<ReplicaEvent> batch, int milliseconds)
     {
         batch.Clear();

@@ -3,18 +3,24 @@ using System.Diagnostics;
 namespace Pryv.Consensus.Runner;
 
 /// <summary>
-/// Lets reads share their questions to the leader. One question is under way at a time. Reads that arrive meanwhile share the
-/// next one, because the answer to the current one may be too old for them. Thread-safe.
+/// Lets concurrent reads share one read index request to the leader. Only one request is in flight at a time. Reads that arrive
+/// meanwhile share the next request, because the reply to the current one may be too old for them. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Clients under load read again as soon as they are answered. The next question therefore waits a moment until as many readers as
-/// before are back. With 64 readers that saves an eighth of the processor time of a read, and reads need it to be twice as fast as etcd's.
+/// Under load, clients send a new read as soon as they get a reply. The next request to the leader therefore waits briefly until
+/// as many reads are queued as last time. With 64 readers, this saves an eighth of the CPU time per read, which is needed to make
+/// reads twice as fast as in etcd.
 /// </remarks>
-/// <param name="ask">Asks from which index on a read is linearizable; null when the leader cannot confirm it now.</param>
-/// <param name="patience">How long after an answer a question may wait for more readers; 4 ms when not given.</param>
+/// <param name="ask">
+/// Requests the log index that must be applied before a linearizable read. Returns null if the leader cannot confirm its
+/// leadership now.
+/// </param>
+/// <param name="patience">
+/// How long after a reply the next read index request may wait for more reads to arrive. The default is 4 ms.
+/// </param>
 public sealed class ReadRounds(Func<Task<LogIndex?>> ask, TimeSpan? patience = null)
 {
-    /// <summary>With fewer readers than this no question waits.</summary>
+    /// <summary>With fewer concurrent reads than this, a read index request is sent without waiting for more reads.</summary>
     public const int Crowd = 8;
 
     private readonly TimeSpan _patience = patience ?? TimeSpan.FromMilliseconds(4);
@@ -26,7 +32,7 @@ public sealed class ReadRounds(Func<Task<LogIndex?>> ask, TimeSpan? patience = n
     private long _answeredAt;
     private TaskCompletionSource? _allAreBack;
 
-    /// <summary>The answer to a question that is asked after this call.</summary>
+    /// <summary>Returns the read index from a request that is sent to the leader after this call.</summary>
     public Task<LogIndex?> NextAsync()
     {
         lock (_gate)
@@ -47,7 +53,7 @@ public sealed class ReadRounds(Func<Task<LogIndex?>> ask, TimeSpan? patience = n
 
     private async Task<LogIndex?> BeginAsync(Task before)
     {
-        // The caller holds the lock; nothing is asked under it.
+        // Yield first, because the caller holds the lock and the request must not be sent under that lock.
         await Task.Yield();
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await GatherAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -68,7 +74,9 @@ public sealed class ReadRounds(Func<Task<LogIndex?>> ask, TimeSpan? patience = n
         return index;
     }
 
-    /// <summary>Ends when all expected readers are back, or fails when they did not come in time.</summary>
+    /// <summary>
+    /// Waits until the expected number of reads is queued. The task fails with a timeout if they do not arrive in time.
+    /// </summary>
     private Task GatherAsync()
     {
         lock (_gate)

@@ -6,15 +6,18 @@ using Pryv.Consensus.Wire;
 
 namespace Pryv.Consensus.Runner;
 
-/// <summary>What the replica wants done, each effect on the thread for it.</summary>
+/// <summary>Carries out the actions that the Raft replica requests, each on the appropriate thread.</summary>
 public sealed partial class ReplicaRunner
 {
     private static readonly TimeSpan RoomPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Compacts nothing.</summary>
+    /// <summary>
+    /// A compaction that removes nothing. It is queued only to make the log thread retry its pending writes after the disk was
+    /// full.
+    /// </summary>
     private static readonly ReplicaEffect LookAgain = new ReplicaEffect.Compact(LogIndex.Zero);
 
-    /// <summary>For the log's thread alone.</summary>
+    /// <summary>The log operations that are waiting for disk space. Only the log thread accesses this queue.</summary>
     private readonly Queue<ReplicaEffect> _unwritten = new();
 
     private volatile string? _refusal;
@@ -59,8 +62,8 @@ public sealed partial class ReplicaRunner
     }
 
     /// <summary>
-    /// What the log has no room for waits, with all that comes after it but for compactions, which make room. Nothing of it is acknowledged meanwhile, so
-    /// for the other members this one has a disk that does not return.
+    /// Carries out an operation on the log. If the disk is full, this operation and all later ones wait, except compactions,
+    /// which free space. Waiting writes are not acknowledged, so other members see the same behavior as with a hung disk.
     /// </summary>
     private void OnLogWork(ReplicaEffect effect)
     {
@@ -138,7 +141,8 @@ public sealed partial class ReplicaRunner
         var answers = apply.Answers(results);
         _inbox.Add(new ReplicaEvent.Applied(apply.Entries[^1].Index));
 
-        // The callers go on in this thread, which saves three switches of threads; what they write for their clients goes out together.
+        // The waiting callers resume on this thread, which saves three thread switches. Their replies to clients are combined
+        // into one batch.
         using var together = Batch.Begin();
         foreach (var answer in answers)
         {

@@ -8,8 +8,8 @@ using Pryv.Consensus.Replication;
 namespace Pryv.Consensus.Runner;
 
 /// <summary>
-/// Runs a replica on real threads: one for its steps, one for the log, one for the state machine, one for checkpoints and snapshots.
-/// A failure on any of them stops the member for good; <see cref="Ended"/> says why.
+/// Runs a Raft replica on four threads: one for the Raft logic, one for the log, one for the state machine, and one for
+/// checkpoints and snapshots. A failure on any thread stops the member permanently, and <see cref="Ended"/> gives the reason.
 /// </summary>
 public sealed partial class ReplicaRunner : IDisposable
 {
@@ -37,13 +37,13 @@ public sealed partial class ReplicaRunner : IDisposable
     private volatile ReplicaStatus _status;
     private Configuration? _carriedFor;
 
-    /// <summary>Nothing happens before <see cref="Start"/>.</summary>
+    /// <summary>Creates the runner. It does nothing until <see cref="Start"/> is called.</summary>
     /// <param name="log">Owned by the caller, who disposes it after the runner.</param>
-    /// <param name="stateMachine">Owned by the caller.</param>
-    /// <param name="transport">Owned by the caller.</param>
-    /// <param name="options">Timing and bounds.</param>
+    /// <param name="stateMachine">The state machine, which the caller still owns.</param>
+    /// <param name="transport">The transport for Raft messages, which the caller still owns.</param>
+    /// <param name="options">The timing settings and limits.</param>
     /// <param name="tick">How long a tick is.</param>
-    /// <param name="seed">For election timeouts; different on each member.</param>
+    /// <param name="seed">The random seed for election timeouts. Must differ between members.</param>
     public ReplicaRunner(
         DurableLog log,
         IStateMachine stateMachine,
@@ -78,7 +78,7 @@ public sealed partial class ReplicaRunner : IDisposable
     /// <summary>Raised on the replica's thread when leader, term, role or configuration changes, and when the configuration is committed. Handlers must be quick.</summary>
     public event Action<ReplicaStatus>? Changed;
 
-    /// <summary>Ends with the reason when the member failed, with null when it was stopped.</summary>
+    /// <summary>Completes with the exception if the Raft member fails, or with null if it is stopped normally.</summary>
     public Task<Exception?> Ended => _ended.Task;
 
     public ReplicaStatus Status => _status;
@@ -87,31 +87,36 @@ public sealed partial class ReplicaRunner : IDisposable
 
     public Samples RoundTripSamples { get; } = new();
 
-    /// <summary>From the proposal of a command to its result, on the leader.</summary>
+    /// <summary>Write latencies on the leader, measured from the proposal of a command to its result.</summary>
     public Samples WriteSamples { get; } = new();
 
-    /// <summary>Each a batch of entries.</summary>
+    /// <summary>The time taken to apply each batch of entries.</summary>
     public Samples ApplySamples { get; } = new();
 
     /// <summary>When the replica's thread last finished a step, for a watchdog.</summary>
     public long LastStepTimestamp => Volatile.Read(ref _lastStep);
 
-    /// <summary>Why the log takes nothing now: its disk is full. Null when it does. It goes on by itself when there is room.</summary>
+    /// <summary>
+    /// The error message if the log cannot accept writes because its disk is full, and otherwise null. Writes resume
+    /// automatically when space is available.
+    /// </summary>
     public string? LogRefusal => _refusal;
 
-    /// <summary>How long the current work on the log's disk has taken; zero when there is none.</summary>
+    /// <summary>How long the current disk operation on the log has been running, or zero if there is none.</summary>
     public TimeSpan DiskSilence => _logQueue.UnderWay;
 
     private long _lastStep;
 
-    /// <summary>Begins to take part. A handler that was added to <see cref="Changed"/> before misses nothing.</summary>
+    /// <summary>
+    /// Starts participating in the Raft cluster. Handlers added to <see cref="Changed"/> before this call receive every change.
+    /// </summary>
     public void Start() => _thread.Start();
 
     public void Receive(Message message) => _inbox.Add(new ReplicaEvent.Received(message));
 
     /// <summary>
-    /// Ends when the command is applied here, or when this member knows that it was not taken. The caller goes on in the thread that applies entries:
-    /// it may answer its client there, and moves longer work to another thread.
+    /// Proposes a command. Completes when this member has applied the command or knows that it was rejected. The caller resumes
+    /// on the thread that applies entries. It may reply to its client there, but must move longer work to another thread.
     /// </summary>
     public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command) =>
         _proposals.Count >= MaxProposals
@@ -129,18 +134,21 @@ public sealed partial class ReplicaRunner : IDisposable
 
     public Task<ProposalResult> TransferAsync(MemberId target) => Ask(token => new ReplicaEvent.TransferAsked(token, target));
 
-    /// <summary>New timing, in whole ticks.</summary>
+    /// <summary>Changes the heartbeat interval and election timeout, which are given in whole ticks.</summary>
     public void SetTiming(RaftOptions timing) =>
         _inbox.Add(new ReplicaEvent.TimingChanged(timing.HeartbeatTicks, timing.ElectionTicks));
 
     public void SetPolicy(AutopilotPolicy policy) => _inbox.Add(new ReplicaEvent.PolicyChanged(policy));
 
-    /// <summary>Ends when the state applied here is at least as new as all writes acknowledged before the call; null when that cannot be confirmed now.</summary>
+    /// <summary>
+    /// Completes when the local state includes all writes that were acknowledged before this call. Returns null if that cannot be
+    /// confirmed now.
+    /// </summary>
     public Task<LogIndex?> ReadIndexAsync() => _reads.NextAsync();
 
     /// <summary>
-    /// Reads applied entries after an index from the log's files: at least one if there is any, null when the log no longer holds them.
-    /// Any thread may ask. A log that cannot be read stops the member.
+    /// Reads the applied entries after an index from the log files. Returns at least one entry if any exists, or null if the
+    /// entries were compacted. Thread-safe. A read error stops the Raft member.
     /// </summary>
     public IReadOnlyList<Entry>? ReadApplied(LogIndex after, int maxBytes)
     {
@@ -170,7 +178,9 @@ public sealed partial class ReplicaRunner : IDisposable
         End(null);
     }
 
-    /// <summary>The answer comes with the same token, see <see cref="Answer"/>.</summary>
+    /// <summary>
+    /// Sends a request with a new token to the replica's thread. The reply carries the same token; see <see cref="Answer"/>.
+    /// </summary>
     private Task<ProposalResult> Ask(Func<long, ReplicaEvent> question)
     {
         var token = Interlocked.Increment(ref _token);
@@ -185,7 +195,7 @@ public sealed partial class ReplicaRunner : IDisposable
         return done.Task;
     }
 
-    /// <summary>There is one question at a time, see <see cref="ReadRounds"/>.</summary>
+    /// <summary>Requests a read index. Only one such request is in flight at a time; see <see cref="ReadRounds"/>.</summary>
     private Task<LogIndex?> AskForIndex()
     {
         var question = new TaskCompletionSource<LogIndex?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -208,7 +218,10 @@ public sealed partial class ReplicaRunner : IDisposable
         }
     }
 
-    /// <summary>The caller goes on in the thread pool: this thread must not be held up, or holds what the caller needs.</summary>
+    /// <summary>
+    /// Resumes the waiting caller on the thread pool. The current thread must not be delayed, and may hold resources that the
+    /// caller needs.
+    /// </summary>
     private void AnswerOnPool(ReplicaEffect.ProposalDone done) =>
         ThreadPool.UnsafeQueueUserWorkItem(Answer, done, preferLocal: false);
 
@@ -223,7 +236,8 @@ public sealed partial class ReplicaRunner : IDisposable
             var due = 1;
             while (_inbox.Take(ref batch, clock.MillisecondsLeft(due, _replica.Core.MostTicksAtOnce)))
             {
-                // Ticks that could start an election come after the messages, which may show that a leader is there. Other ticks come first.
+                // Ticks that could trigger an election are processed after the queued messages, because a message may show that
+                // the leader is alive. All other ticks are processed first.
                 var ticks = clock.TakeTicks(_replica.Core.MostTicksAtOnce);
                 Tick(ticks < due ? ticks : 0);
                 foreach (var happened in batch)
@@ -234,7 +248,7 @@ public sealed partial class ReplicaRunner : IDisposable
 
                 Tick(ticks < due ? 0 : ticks);
 
-                // This comes before the answers, so that the status agrees with them.
+                // Publish the status before replying to callers, so that the status is consistent with the replies.
                 Publish();
                 CarryOut(_replica.Drain());
                 due = _replica.Core.TicksUntilDue;
@@ -282,7 +296,8 @@ public sealed partial class ReplicaRunner : IDisposable
 
     private void UpdateTransport()
     {
-        // Compared as a whole, because two leaders may have written different configurations at the same index.
+        // The whole configuration is compared instead of its log index, because two leaders may have written different
+        // configurations at the same index.
         _carriedFor = _status.Configuration;
         _transport.Update(_carriedFor);
     }

@@ -3,7 +3,7 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Runner;
 
-/// <summary>How a member stands, as of its last step; an immutable copy that any thread may read.</summary>
+/// <summary>An immutable snapshot of a Raft member's status, which any thread may read.</summary>
 public sealed record ReplicaStatus(
     MemberId Self,
     RaftRole Role,

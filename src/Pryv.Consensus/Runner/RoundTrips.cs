@@ -5,8 +5,9 @@ using Pryv.Consensus.Replication;
 namespace Pryv.Consensus.Runner;
 
 /// <summary>
-/// Measures round trips by heartbeats, one at a time to each member. Time in queues counts, as it does for elections. Two kinds do not count: a heartbeat
-/// that was lost, which shows when a later one is answered first, and the first that a member answers, because a connection was made for it.
+/// Measures round-trip times with heartbeats, one at a time per member. Queueing time is included, because it also affects
+/// elections. A heartbeat is ignored if a later one is answered first, because it was lost. A member's first reply is ignored
+/// too, because it includes the connection setup.
 /// </summary>
 internal sealed class RoundTrips(Samples samples)
 {

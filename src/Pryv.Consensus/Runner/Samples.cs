@@ -1,12 +1,17 @@
 namespace Pryv.Consensus.Runner;
 
-/// <summary>The newest durations of something, for percentiles; thread-safe.</summary>
+/// <summary>Stores recent duration measurements for computing percentiles. Thread-safe.</summary>
 public sealed class Samples(int capacity = 512)
 {
-    /// <summary>With fewer samples the slowest one alone would decide the percentile.</summary>
+    /// <summary>
+    /// Minimum number of samples for a percentile. With fewer samples, the slowest one alone would determine the result.
+    /// </summary>
     public const int Fewest = 100;
 
-    /// <summary>Hundreds in a row that <see cref="Lasting"/> looks at: a minute of heartbeats to two followers.</summary>
+    /// <summary>
+    /// Number of consecutive blocks of 100 samples that <see cref="Lasting"/> examines. This equals one minute of heartbeats to
+    /// two followers.
+    /// </summary>
     public const int Hundreds = 12;
 
     private readonly Lock _gate = new();
@@ -26,21 +31,24 @@ public sealed class Samples(int capacity = 512)
     }
 
     /// <summary>
-    /// How slow one in a hundred has been for a while, in milliseconds: the slowest of each of the last hundreds took at least this long. A machine that was
-    /// busy for a moment does not count. 0 while there are too few samples.
+    /// Returns the sustained 99th percentile in milliseconds, or 0 if there are too few samples. Takes the slowest sample from
+    /// each recent block of 100, and returns the smallest of these. A brief load spike therefore has no effect.
     /// </summary>
     public double Lasting()
     {
         lock (_gate)
         {
-            // The hundred under way says nothing before it is full.
+            // The current block of 100 samples is ignored until it is full.
             return _count < Fewest * Hundreds
                 ? 0
                 : _slowest.Where((_, hundred) => _count % Fewest == 0 || hundred != _count / Fewest % Hundreds).Min();
         }
     }
 
-    /// <summary>The fastest of the last ones, in milliseconds; 0 while there are fewer.</summary>
+    /// <summary>
+    /// Returns the shortest of the given number of most recent samples, in milliseconds. Returns 0 if there are not that many
+    /// samples yet.
+    /// </summary>
     public double Fastest(int last)
     {
         lock (_gate)

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Pryv.Consensus.Runner;
 
-/// <summary>A thread that does one piece of work after the other, until one throws.</summary>
+/// <summary>A thread that processes queued items one at a time. It stops if an item throws an exception.</summary>
 internal sealed class WorkQueue<T> : IDisposable
 {
     private readonly Action<T> _work;
@@ -14,10 +14,12 @@ internal sealed class WorkQueue<T> : IDisposable
     private bool _stopped;
     private long _begun;
 
-    /// <param name="name">Of its thread.</param>
-    /// <param name="work">Does one item.</param>
-    /// <param name="failed">Receives what an item threw.</param>
-    /// <param name="inBackground">No reply waits for the work, see <see cref="BackgroundThread"/>.</param>
+    /// <param name="name">The name of the thread.</param>
+    /// <param name="work">Processes one item.</param>
+    /// <param name="failed">Receives the exception if processing an item fails.</param>
+    /// <param name="inBackground">
+    /// Whether to use a low-priority thread, for work that no client is waiting for. See <see cref="BackgroundThread"/>.
+    /// </param>
     public WorkQueue(string name, Action<T> work, Action<Exception> failed, bool inBackground = false)
     {
         (_work, _failed) = (work, failed);
@@ -31,7 +33,7 @@ internal sealed class WorkQueue<T> : IDisposable
         _thread.Start();
     }
 
-    /// <summary>How long the item under way has taken so far; zero while there is none.</summary>
+    /// <summary>How long the current item has been running, or zero if there is none.</summary>
     public TimeSpan UnderWay =>
         Volatile.Read(ref _begun) is var begun && begun == 0 ? TimeSpan.Zero : Stopwatch.GetElapsedTime(begun);
 
@@ -45,7 +47,7 @@ internal sealed class WorkQueue<T> : IDisposable
         _bell.Ring();
     }
 
-    /// <summary>Ends after the item under way; what waits is dropped.</summary>
+    /// <summary>Stops the thread after the current item. Queued items are dropped.</summary>
     public void Dispose()
     {
         lock (_gate)

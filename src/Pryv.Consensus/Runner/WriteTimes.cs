@@ -2,7 +2,9 @@ using System.Diagnostics;
 
 namespace Pryv.Consensus.Runner;
 
-/// <summary>Measures how long writes take, one at a time, so that the others cost nothing. Proposals and answers come from any thread.</summary>
+/// <summary>
+/// Samples write latency. Only one write is measured at a time, so that concurrent writes have no overhead. Thread-safe.
+/// </summary>
 internal sealed class WriteTimes(Samples samples)
 {
     private const long None = 0;
@@ -10,7 +12,9 @@ internal sealed class WriteTimes(Samples samples)
     private long _measured = None;
     private long _startedAt;
 
-    /// <summary>Called before the proposal can be answered.</summary>
+    /// <summary>
+    /// Starts measuring a write, unless another write is being measured. Must be called before the write can complete.
+    /// </summary>
     public void Begin(long token)
     {
         if (Volatile.Read(ref _measured) == None && Interlocked.CompareExchange(ref _measured, token, None) == None)
@@ -19,8 +23,10 @@ internal sealed class WriteTimes(Samples samples)
         }
     }
 
-    /// <param name="token">Any; only the one that is measured counts.</param>
-    /// <param name="isDone">A write that was refused says nothing of the others.</param>
+    /// <param name="token">Identifies the write. The call is ignored unless this write is being measured.</param>
+    /// <param name="isDone">
+    /// Whether the write succeeded. Rejected writes are not recorded, because their latency is not representative.
+    /// </param>
     public void End(long token, bool isDone)
     {
         if (Volatile.Read(ref _measured) != token)

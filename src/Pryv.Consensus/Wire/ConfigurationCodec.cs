@@ -3,7 +3,7 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Wire;
 
-/// <summary>A configuration as bytes: in its log entry, in a log's base and in a snapshot.</summary>
+/// <summary>Encodes and decodes a membership configuration for log entries, segment headers and snapshots.</summary>
 public static class ConfigurationCodec
 {
     private const byte Version = 1;
@@ -19,8 +19,8 @@ public static class ConfigurationCodec
         return buffer.WrittenMemory;
     }
 
-    /// <summary>No bytes are the empty configuration.</summary>
-    /// <exception cref="WireFormatException">The bytes are no configuration, or one of a newer version.</exception>
+    /// <summary>Decodes a membership configuration. Empty input gives the empty configuration.</summary>
+    /// <exception cref="WireFormatException">The bytes are not a valid configuration, or use a newer format version.</exception>
     public static Configuration Decode(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.IsEmpty)

@@ -3,10 +3,16 @@ using Pryv.Consensus.Core;
 
 namespace Pryv.Consensus.Wire;
 
-/// <summary>Messages as bytes: a version, a kind, the common fields, then the kind's own. Little-endian, lengths before contents.</summary>
+/// <summary>
+/// Encodes and decodes Raft messages. The layout is: format version, message kind, common fields, and the fields specific to the
+/// kind. Numbers are little-endian, and variable-size data is preceded by its length.
+/// </summary>
 public static class MessageCodec
 {
-    /// <summary>Raised when a kind or field is added; a peer's frames carry it, so that mixed versions are told apart before decoding.</summary>
+    /// <summary>
+    /// The message format version, which increases when a message kind or field is added. Every frame carries it, so that a
+    /// version mismatch is detected before decoding.
+    /// </summary>
     public const byte Version = 1;
 
     private enum Kind : byte
@@ -28,8 +34,8 @@ public static class MessageCodec
 
     public static ReadOnlyMemory<byte> Encode(Message message) => Encode(message, new ArrayBufferWriter<byte>());
 
-    /// <param name="message">What is to be written.</param>
-    /// <param name="buffer">Empty memory, which may have been used before.</param>
+    /// <param name="message">The message to encode.</param>
+    /// <param name="buffer">An empty output buffer, which may be reused between calls.</param>
     public static ReadOnlyMemory<byte> Encode(Message message, ArrayBufferWriter<byte> buffer)
     {
         var writer = new WireWriter(buffer);
@@ -42,8 +48,8 @@ public static class MessageCodec
         return buffer.WrittenMemory;
     }
 
-    /// <summary>Entries and pieces of snapshots are slices of <paramref name="bytes"/>, not copies.</summary>
-    /// <exception cref="WireFormatException">The bytes are no message, or one of another version.</exception>
+    /// <summary>Decodes a message. Its entries and snapshot chunks are slices of <paramref name="bytes"/>, not copies.</summary>
+    /// <exception cref="WireFormatException">The bytes are not a valid message, or use another format version.</exception>
     public static Message Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new WireReader(bytes);
@@ -208,7 +214,8 @@ public static class MessageCodec
 
         if (kind == EntryKind.Configuration)
         {
-            // A broken configuration is refused here, where only the sender's stream ends. In the log it would stop the member.
+            // Validate the configuration now, when an error only closes the sender's connection. Once in the log, an invalid
+            // configuration would stop this member.
             ConfigurationCodec.Decode(data);
         }
 

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Pryv.Consensus.Wire;
 
-/// <summary>Reads what <see cref="WireWriter"/> writes; every read is checked against the end, so hostile bytes end in <see cref="WireFormatException"/>.</summary>
+/// <summary>
+/// Reads the format that <see cref="WireWriter"/> writes. Every read is bounds-checked, so malformed input causes a
+/// <see cref="WireFormatException"/>.
+/// </summary>
 internal ref struct WireReader(ReadOnlyMemory<byte> bytes)
 {
     private ReadOnlyMemory<byte> _rest = bytes;
@@ -22,7 +25,7 @@ internal ref struct WireReader(ReadOnlyMemory<byte> bytes)
 
     public long Long() => BinaryPrimitives.ReadInt64LittleEndian(Take(8).Span);
 
-    /// <summary>A count or index; never negative.</summary>
+    /// <summary>Reads a count or an index, which must not be negative.</summary>
     public long Natural()
     {
         var value = Long();
@@ -37,7 +40,10 @@ internal ref struct WireReader(ReadOnlyMemory<byte> bytes)
         return new LogPosition(index, new Term(Natural()));
     }
 
-    /// <summary>A count of items of at least <paramref name="itemSize"/> bytes each, so that it cannot exceed what is there.</summary>
+    /// <summary>
+    /// Reads an item count. Checks that the remaining input can hold that many items of at least <paramref name="itemSize"/>
+    /// bytes each.
+    /// </summary>
     public int Count(int itemSize)
     {
         var count = Int();
@@ -46,7 +52,7 @@ internal ref struct WireReader(ReadOnlyMemory<byte> bytes)
             : throw new WireFormatException($"{count} items are announced where {_rest.Length} bytes are left");
     }
 
-    /// <summary>A slice of the input, not a copy.</summary>
+    /// <summary>Reads length-prefixed bytes. The result is a slice of the input, not a copy.</summary>
     public ReadOnlyMemory<byte> Bytes() => Take(Count(1));
 
     public string Text() => Encoding.UTF8.GetString(Bytes().Span);
@@ -72,5 +78,7 @@ internal ref struct WireReader(ReadOnlyMemory<byte> bytes)
     }
 }
 
-/// <summary>Bytes that are no message or configuration of ours: truncated, too long, or of an unknown version.</summary>
+/// <summary>
+/// The bytes are not a valid message or configuration. They are truncated, too long, or use an unknown format version.
+/// </summary>
 public sealed class WireFormatException(string message) : Exception(message);

@@ -191,12 +191,12 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) =>
         _runner?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
-    /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
+    /// <summary>Returns the status of each program (part) in a component's instances on this node.</summary>
     public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) =>
         RequireRunner().ReadPartsAsync(request.Component, cancel);
 
-    /// <summary>Restarts one part of an instance on this node.</summary>
-    /// <exception cref="RpcException">The part is not running on this node.</exception>
+    /// <summary>Restarts one program (part) of an instance on this node.</summary>
+    /// <exception cref="RpcException">The requested program (part) is not running on this node.</exception>
     public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) =>
         RequireRunner().RestartPartAsync(request, cancel);
 
@@ -220,7 +220,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     private AgentRunner RequireRunner() => _runner ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>Runs a program in an instance on this node until the program exits or the client disconnects.</summary>
-    /// <exception cref="RpcException">The program could not be started.</exception>
+    /// <exception cref="RpcException">The operator's command could not be started.</exception>
     public Task ExecAsync(
         ProgramOrder request,
         IAsyncStreamReader<ProgramInput> from,
@@ -291,7 +291,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     }
 
     /// <summary>
-    /// Keeps other users of the machine from reading component logs. The guard creates the subfolders and writes the logs.
+    /// Keeps other users of the machine from reading component logs. The guard process creates the subfolders and writes the
+    /// logs.
     /// </summary>
     private static void RestrictLogFolder(AgentPaths paths)
     {

@@ -132,8 +132,8 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
         log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "a caller without a token");
 
     /// <summary>
-    /// Whether calls to a method are audited. Reads are not, because they are too frequent. Reads of instance logs are the
-    /// exception, because logs may contain personal data.
+    /// Whether calls to a method are written to the audit log. Reads are not audited, because they are too frequent. Reads of
+    /// instance logs are the exception, because logs may contain personal data.
     /// </summary>
     private static bool IsAudited(string method) =>
         Audited.GetOrAdd(method, static name =>

@@ -44,7 +44,8 @@ internal static class ComponentMessages
 
     private static Pryv.V1.ComponentUpdate? UpdateOf(ClusterState state, Component component)
     {
-        // The update of a component continues in its derived components.
+        // Includes the derived components in the update status. They run the component's programs on additional nodes and are
+        // updated too.
         var stories = state.Running.WithDerived(component).Select(item => UpdateProgress.From(state, item)).ToList();
         var story = stories.Find(item => item.Phase is not (UpdatePhase.None or UpdatePhase.RolledBack)) ?? stories[0];
         return story == UpdateProgress.None
@@ -122,7 +123,7 @@ internal static class ComponentMessages
     }
 
     /// <summary>Returns null if the instance has no standby.</summary>
-    /// <param name="copy">The standby node's last report, or null if it is unknown.</param>
+    /// <param name="copy">The last report from the node that holds the standby, or null if it is unknown.</param>
     public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
         assignment.Standby is not { } standbyNode
             ? null
@@ -249,8 +250,8 @@ internal static class ComponentMessages
     }
 
     /// <summary>
-    /// Returns the desired instances. The result is approximate for a component that runs on every node, because placement may
-    /// depend on node tags that only the leader knows.
+    /// Returns the instances that the component should have. For a component that runs on every node, the result is approximate.
+    /// Its placement may depend on node tags that only the leader knows.
     /// </summary>
     private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) =>
         !component.Spec.OnEachNode
@@ -260,7 +261,10 @@ internal static class ComponentMessages
                 .Select(assignment => assignment.Instance)
                 .Concat(Planning.PerNodePlanner.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
 
-    /// <summary>Returns all desired instances, assigned or not, and the surplus instances that still exist.</summary>
+    /// <summary>
+    /// Returns all instances that the component should have, whether or not they are assigned to a node. Also returns instances
+    /// that are no longer wanted but still exist.
+    /// </summary>
     private static IEnumerable<Pryv.V1.Instance> InstancesOf(ClusterState state, Component component)
     {
         var placed = state.Running.Assignments.ForComponent(component.Name).ToDictionary(item => item.Instance);

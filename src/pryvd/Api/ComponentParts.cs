@@ -8,20 +8,29 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
-/// <summary>Queries and restarts the parts of instances. Only an instance's own node knows the status of its parts.</summary>
+/// <summary>
+/// Queries and restarts the individual programs (parts) of instances. Only an instance's own node knows the status of these
+/// programs.
+/// </summary>
 internal sealed class ComponentParts(NodeHost host)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Resolves a name to exactly one instance or part, using the local state.</summary>
-    /// <exception cref="RpcException">The name matches none, or several.</exception>
+    /// <summary>
+    /// Resolves a name to exactly one instance, or to one program (part) of an instance. Uses this node's copy of the cluster
+    /// state.
+    /// </summary>
+    /// <exception cref="RpcException">The name matches no instance, or is ambiguous.</exception>
     public static InstanceId Resolve(NodeHost host, string name)
     {
         var resolved = ProcessSelection.Resolve(host.RequireStore().Read().State.Running, name);
         return resolved.Found ?? throw (resolved.IsUnknown ? Errors.NotFound(resolved.Error) : Errors.Invalid(resolved.Error));
     }
 
-    /// <summary>Adds the status of each part to the message. A part whose node does not report it is shown as unknown.</summary>
+    /// <summary>
+    /// Adds the status of each of the component's programs (parts) to the message. The status is shown as unknown if the
+    /// program's node does not report it.
+    /// </summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
         var assignments = state

@@ -60,7 +60,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             .Where(item => item.Standby is not null)
             .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
 
-    /// <summary>Returns the moves of users that would relieve overloaded nodes.</summary>
+    /// <summary>Plans which users' data to move to other instances in order to relieve overloaded nodes.</summary>
     private static PlanUserMovesReply UserMoves(PlanInput input) =>
         new()
         {
@@ -264,8 +264,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     }
 
     /// <summary>
-    /// Returns the cluster state as it would be after the spec's derived components were updated to match it. A derived component
-    /// runs the extra copies of a part that is spread over several nodes.
+    /// Returns the cluster state as it would be after updating the derived components to match the spec. A derived component runs
+    /// extra copies of one of the component's programs on other nodes.
     /// </summary>
     private static ClusterState WithDerived(ClusterState state, Model.Components.ComponentSpec spec)
     {

@@ -49,8 +49,8 @@ internal static class ComponentRequests
         var isSupported = Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Fifth) is null;
         if (!isSupported)
         {
-            // Until 0.6: removes the private network settings, which the compose import may have added. Nodes that run version
-            // 0.4 do not understand these settings.
+            // Removes the private network settings that the compose import may have added, because version 0.4 nodes do not
+            // understand them. This compatibility code is needed until version 0.6.
             spec = spec with
             {
                 Parts = [.. spec.Parts.Select(part => part with { Networks = [] })],
@@ -125,7 +125,7 @@ internal static class ComponentRequests
     }
 
     /// <summary>
-    /// Adds to the command the version that each changed component must currently have, to detect concurrent changes. An
+    /// Adds the expected current version of each changed component to the command, so that concurrent changes are detected. An
     /// unchanged spec needs no such check, because it cannot conflict with another change.
     /// </summary>
     private static void AddVersionChecks(ClusterState state, PutComponent command, IReadOnlyList<long> versions)
@@ -179,9 +179,10 @@ internal static class ComponentRequests
         return command;
     }
 
-    /// <summary>Returns the component's spec with a new count.</summary>
+    /// <summary>Returns the component's spec with a new number of instances or processes.</summary>
     /// <param name="part">
-    /// The part whose number of processes per instance is set. Empty to set the component's number of instances instead.
+    /// The name of the program (part) whose number of processes per instance is set. Empty to set the component's number of
+    /// instances instead.
     /// </param>
     public static ComponentSpec Scaled(Component component, string part, int count)
     {
@@ -215,7 +216,7 @@ internal static class ComponentRequests
             : spec;
     }
 
-    /// <summary>Parses the target of a scale request: a component, or a part such as wiki/worker.</summary>
+    /// <summary>Parses the target of a scale request: a component, or one of its programs, such as wiki/worker.</summary>
     public static (string Component, string Part) Scaled(string name) =>
         name.Split('/') is [var component, var part] && !InstanceId.TryParse(name, out _)
             ? (Name(component), part)

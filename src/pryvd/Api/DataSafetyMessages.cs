@@ -21,7 +21,9 @@ internal static class DataSafetyMessages
     };
 
     /// <summary>Returns null if the component keeps no data that needs protection.</summary>
-    /// <param name="reported">The standbys as the leader knows them. Empty for a stale read.</param>
+    /// <param name="reported">
+    /// The status of the standby copies, as reported to the leader. Empty for a read that does not contact the leader.
+    /// </param>
     public static DataSafety? Create(ClusterState state, string component, GetRestartsReply reported)
     {
         var instances = state

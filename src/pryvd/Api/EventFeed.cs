@@ -16,7 +16,7 @@ internal static class EventFeed
 {
     private const int PageSize = 128;
 
-    /// <summary>Yields non-empty pages of events. Each page comes with a view of the state after those events.</summary>
+    /// <summary>Yields non-empty pages of events. Each page comes with a view of the cluster state after those events.</summary>
     public static async IAsyncEnumerable<(ReadView View, IReadOnlyList<Event> Events)> FollowAsync(
         ClusterSession session,
         EventPosition position,

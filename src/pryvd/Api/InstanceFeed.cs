@@ -7,8 +7,8 @@ namespace Pryvd.Api;
 
 /// <summary>Streams instance changes. Several changes of one instance may be merged into one message.</summary>
 /// <param name="component">
-/// The component to watch, or empty for all components. Derived components such as shop.web, which run the component's parts on
-/// further nodes, are watched too.
+/// The component to watch, or empty for all components. Derived components such as shop.web, which run the component's programs
+/// on additional nodes, are watched too.
 /// </param>
 internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(SubjectPrefix + component)
 {

@@ -25,7 +25,7 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
     /// </summary>
     /// <param name="instance">The replica that accepts writes.</param>
     /// <param name="to">Name of the target node, or empty for the best available node.</param>
-    /// <param name="cause">The reason recorded in the history.</param>
+    /// <param name="cause">The reason for the reassignment, which is recorded in the event history.</param>
     /// <param name="mayLeave">Whether the target node may be outside the instance's required location.</param>
     /// <returns>True if the instance was assigned to a different node.</returns>
     /// <exception cref="RpcException">The node does not exist, the instance's data is on another node, or no node can host the

@@ -126,7 +126,9 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     private Assignment? AssignmentOf(InstanceId instance) =>
         host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Parent);
 
-    /// <summary>Checks that the request names a valid part, because each part has its own output.</summary>
+    /// <summary>
+    /// Checks that the request names a valid program (part) of the instance, because each program has its own log output.
+    /// </summary>
     private void RequirePart(InstanceId instance)
     {
         if (instance.Part == HookNames.Release && AssignmentOf(instance)?.Spec.Hooks.ContainsKey(HookNames.Release) == true)

@@ -9,8 +9,8 @@ namespace Pryvd.Api;
 internal static class MachineNotices
 {
     /// <summary>
-    /// Warn when a node certificate expires within this period. Renewal normally happens ten days before expiry, so renewal must
-    /// have failed.
+    /// A warning is shown when a node certificate expires within this period. Certificates are normally renewed ten days before
+    /// they expire, so the warning means that renewal has failed.
     /// </summary>
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(5);
 
@@ -57,8 +57,8 @@ internal static class MachineNotices
             ));
 
     /// <summary>
-    /// Reports instances that run on old data because their node's disk was restored to an older state. If newer data exists on
-    /// another node, the instance is not started and is reported as down instead.
+    /// Reports instances that run on old data because their node's disk was restored from an older image. An instance is not
+    /// reported here if another node has newer data for it. Such an instance is not started, and is reported as down instead.
     /// </summary>
     private static IEnumerable<Notice> OldDisks(ClusterState state, long nowMs) =>
         from node in state.Nodes.Active
@@ -86,7 +86,10 @@ internal static class MachineNotices
             SinceMs = disk.SinceMs,
         };
 
-    /// <summary>Reports all nodes in one alert, because a single failed collector affects its whole datacenter.</summary>
+    /// <summary>
+    /// Reports all nodes whose logs are not being collected in a single alert, because one failed log collector affects its whole
+    /// datacenter.
+    /// </summary>
     private static IEnumerable<Notice> UncollectedLogs(ClusterState state)
     {
         var failures = (

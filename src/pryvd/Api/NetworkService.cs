@@ -24,7 +24,10 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
     /// <summary>Maximum number of nodes measured in one call. Nodes with a network warning are measured first.</summary>
     private const int MaxMeasuredNodes = 100;
 
-    /// <summary>Number of neighbors on each side with which a node tests the UDP port. Nodes are sorted by name.</summary>
+    /// <summary>
+    /// Each node tests the UDP port with this many nodes before it and this many nodes after it, in the list of nodes sorted by
+    /// name.
+    /// </summary>
     private const int TestedNeighbours = 50;
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(20);
@@ -152,8 +155,8 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
         var answers = nodes.Zip(results, (node, result) => (node.Name, Result: result)).ToList();
         reply.Problems.Add(answers.SelectMany(answer => answer.Result.Problems.Select(problem => $"{answer.Name}: {problem}")));
 
-        // Ignores nodes that could not run the test. They sent no datagrams, so their silence does not indicate a firewall
-        // problem.
+        // Ignores nodes that could not run the UDP test. These nodes sent no datagrams, so missing datagrams from them do not
+        // indicate a firewall problem.
         var failed = answers.Where(answer => answer.Result.Problems.Count > 0).Select(answer => answer.Name).ToList();
         reply.Problems.Add(
             from answer in answers

@@ -36,7 +36,8 @@ internal static class NodeNotices
             .Concat(VoterNotices(node.Configuration, cluster))
             .Concat(LocalNotices(reply))
             .Concat(
-                // This node's own internal errors are added below, with their reasons.
+                // Omits the replicated notice about this node's own internal errors. A more detailed local notice, which includes
+                // the reasons, is added below.
                 FromState(cluster, nowMs, downtime).Where(notice => notice.Subject != $"fault/{reply.Node}")
             )
             .Concat(DiskTrustAlerts.Create(node.Trust, cluster, node.Self, reply.Quorum))
@@ -219,7 +220,7 @@ internal static class NodeNotices
         return new Notice(code, $"receiver/{name}", text);
     }
 
-    /// <summary>Reports active silences, so that operators know why no notifications were sent.</summary>
+    /// <summary>Reports the alert silences that are active, so that operators know why no notifications were sent.</summary>
     private static IEnumerable<Notice> SilenceNotices(ClusterState cluster, long nowMs) =>
         from silence in Silence.Read(cluster.Vars, nowMs)
         let what = silence.Key == Silence.Everything ? "" : $" about {silence.Key}"

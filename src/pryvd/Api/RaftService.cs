@@ -82,8 +82,9 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         });
 
     /// <summary>
-    /// Raft abandons a transfer after one election timeout, because writes wait meanwhile. That is too short for a voter with a
-    /// briefly stalled disk, so leadership is offered again, unless the node is known to be unresponsive.
+    /// Transfers leadership, and retries unless the target node is known to be unresponsive. Raft abandons each attempt after one
+    /// election timeout, because writes are blocked during the attempt. One attempt is too short if the target's disk stalls
+    /// briefly.
     /// </summary>
     private async Task<TransferReply> TransferAsync(TransferRequest request, CancellationToken cancel)
     {
@@ -96,7 +97,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             await OfferLeadershipAsync(session, target);
             await WaitWhileAsync(() => session.Runner.Status.IsTransferring);
 
-            // The voter may still act on the abandoned offer.
+            // The target node may still become the leader as a result of the abandoned transfer attempt.
             var pause = Deadline.In(TransferPause);
             await WaitWhileAsync(() => session.Runner.Status.Leader == self && !pause.IsExpired);
             await WaitWhileAsync(() => session.Runner.Status.Leader.IsNone);

@@ -35,8 +35,8 @@ internal static class RunningNotices
     }
 
     /// <summary>
-    /// Reports the instances with a lease on a node that has no contact with a quorum. These instances must stop, because another
-    /// node may take them over.
+    /// Reports the instances that need a lease but whose node has lost contact with the quorum. These instances must stop,
+    /// because another node may take them over.
     /// </summary>
     public static IEnumerable<Notice> Leased(ClusterState state, NodeId node)
     {

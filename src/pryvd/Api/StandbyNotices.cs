@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>Builds the notices in `pryvd status` about standbys.</summary>
+/// <summary>Builds the notices in `pryvd status` about standbys, which are copies of instance data on other nodes.</summary>
 internal static class StandbyNotices
 {
     /// <summary>

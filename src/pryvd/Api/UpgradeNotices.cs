@@ -9,7 +9,9 @@ internal static class UpgradeNotices
 {
     private const int MaxListedNames = 10;
 
-    /// <summary>The features that were added in each version of the replicated command set, named as in the manual.</summary>
+    /// <summary>
+    /// The features that each version of the replicated command set added. The names match those in the manual.
+    /// </summary>
     private static readonly (uint Since, string News)[] News =
     [
         (

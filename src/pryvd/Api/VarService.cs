@@ -214,7 +214,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     /// Marks each write to an existing secret as secret before the request goes to the leader. A leader that runs pryvd 0.3 would
     /// otherwise store the new value as plain text.
     /// </summary>
-    /// <returns>Notes for the user.</returns>
+    /// <returns>Informational messages for the caller.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
     {
         var secretIndexes = Enumerable
@@ -246,8 +246,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             );
 
     /// <summary>
-    /// Adds notes about the components that use the variables. The write is already committed, so a failure here does not fail
-    /// the call.
+    /// Adds messages to the reply about the components that use the variables. The write is already committed, so a failure here
+    /// does not fail the call.
     /// </summary>
     private async Task<WriteReply> WithUsesAsync(
         WriteReply reply,

@@ -17,8 +17,8 @@ internal sealed class BackupSeries
     /// <param name="rules">The retention policy.</param>
     /// <param name="copies">The backups; at least one.</param>
     /// <param name="successors">
-    /// The times of the backups in another series. Those that are later than this series' newest backup count towards this
-    /// series' retention limits, so that this series expires even without new backups.
+    /// The times of the backups in another series. Backups newer than this series' last backup count towards its retention
+    /// limits. Old backups thus expire even if this series gets no new ones.
     /// </param>
     public BackupSeries(
         IReadOnlyList<(string Age, int Count)> rules,

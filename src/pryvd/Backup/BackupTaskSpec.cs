@@ -4,9 +4,9 @@ using System.Text.Json.Serialization;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Describes the task for a separate backup process, which runs restic. The guard starts this process, so that it survives a
-/// daemon restart. The task is passed in an environment variable instead of on the command line. It may contain a user name, and
-/// command lines are visible to all local users.
+/// Describes the task for a separate backup process, which runs restic. The guard process starts it, so that the backup survives
+/// a daemon restart. The task is passed in an environment variable, because it may contain a user name and command lines are
+/// visible to all local users.
 /// </summary>
 public sealed partial record BackupTaskSpec
 {
@@ -15,10 +15,12 @@ public sealed partial record BackupTaskSpec
 
     public const string Variable = "PRYVD_BACKUP_ORDER";
 
-    /// <summary>Saves <see cref="Paths"/>.</summary>
+    /// <summary>The task that backs up <see cref="Paths"/>.</summary>
     public const string Save = "save";
 
-    /// <summary>Restores <see cref="Copy"/> into <see cref="Target"/>, which is emptied first.</summary>
+    /// <summary>
+    /// The task that restores the backup <see cref="Copy"/> into the folder <see cref="Target"/>, which is emptied first.
+    /// </summary>
     public const string Fetch = "fetch";
 
     /// <summary>Deletes the backups that the retention policy <see cref="Keep"/> does not retain.</summary>

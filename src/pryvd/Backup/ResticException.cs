@@ -3,7 +3,7 @@ namespace Pryvd.Backup;
 /// <summary>A restic command failed. The message tells the user why, and what to do.</summary>
 public sealed class ResticException(string message) : Exception(message)
 {
-    /// <summary>No repository exists at the location.</summary>
+    /// <summary>Whether the command failed because no repository exists at the location.</summary>
     public bool IsMissing { get; init; }
 
     /// <summary>The repository is read-only, and nothing was changed.</summary>

@@ -38,7 +38,7 @@ internal static partial class ResticOutput
 
     private const string NotFoundText = "no such file or directory";
 
-    /// <summary>The character that stands in for any bytes of a file name that are not valid UTF-8.</summary>
+    /// <summary>The character that replaces any bytes of a file name that are not valid UTF-8.</summary>
     private const char ReplacementCharacter = '\uFFFD';
 
     private static readonly (string Fragment, Func<string, string> Meaning)[] KnownErrors =

@@ -11,7 +11,7 @@ namespace Pryvd.Backup;
 /// <param name="Subject">What was backed up: an instance such as <c>core/1</c>, a user such as <c>user/core/ana</c>, or
 /// <see cref="ClusterSubject"/>.</param>
 /// <param name="Cluster">Name and id of the cluster that created the backup.</param>
-/// <param name="Generation">The instance's generation at the time of the backup.</param>
+/// <param name="Generation">The generation number of the instance's assignment at the time of the backup.</param>
 /// <param name="Size">Disk usage in bytes, excluding the holes of sparse files, or null if not recorded.</param>
 public sealed record StoredBackup(
     string Id,

@@ -26,7 +26,8 @@ public static class CommandLine
 
     /// <summary>Runs a command with the given streams.</summary>
     /// <param name="entryPoints">
-    /// The functions that run the daemon and the guard. Null in the client-only build, for platforms that cannot run a daemon.
+    /// The functions that run the daemon and the guard process (which supervises the instances). Null in the client-only build,
+    /// which is for platforms that cannot run a daemon.
     /// </param>
     public static async Task<int> Run(
         IReadOnlyList<string> args,

@@ -119,8 +119,8 @@ internal static class CommandTree
     }
 
     /// <summary>
-    /// Adds a hidden --yes flag to every modifying command, so that scripts can always pass it. The help shows the flag only for
-    /// commands that prompt.
+    /// Adds a hidden --yes flag to every command that changes something, so that scripts can always pass the flag. The help shows
+    /// the flag only for commands that ask for confirmation.
     /// </summary>
     private static Verb WithYes(Verb verb)
     {

@@ -10,7 +10,9 @@ namespace Pryvd.Cli;
 /// </summary>
 /// <param name="Run">Runs the daemon until the token is cancelled, and returns the exit code. The function argument reloads the
 /// configuration.</param>
-/// <param name="Guard">Runs the guard until it is stopped, and returns the exit code.</param>
+/// <param name="Guard">
+/// Runs the guard process, which supervises the instances, until it is stopped. Returns the exit code.
+/// </param>
 /// <param name="Snapshots">Operations on snapshots while the daemon is stopped.</param>
 public sealed record DaemonEntryPoints(
     Func<DaemonOptions, Func<ConfigResult>, CancellationToken, Task<int>> Run,

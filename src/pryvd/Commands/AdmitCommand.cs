@@ -130,8 +130,8 @@ internal static class AdmitCommand
     }
 
     /// <summary>
-    /// Preserves the settings that were stored when the node was commissioned. Updates the node's group if the join request
-    /// specifies one.
+    /// Preserves the settings that were stored for the node when it was approved for the cluster (commissioned). Updates the
+    /// node's group if the join request specifies one.
     /// </summary>
     private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {

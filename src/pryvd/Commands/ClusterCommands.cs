@@ -6,7 +6,10 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Commands for the cluster as a whole: its creation, its version, its epoch and its time.</summary>
+/// <summary>
+/// Commands for the cluster as a whole. They create the cluster and change its version, its epoch (which increases with each
+/// recovery) and its time.
+/// </summary>
 internal static class ClusterCommands
 {
     private const string Subject = "cluster";
@@ -86,8 +89,8 @@ internal static class ClusterCommands
         Deletions.CancelExpiries(transaction);
         foreach (var lost in command.LostNodes.Distinct(StringComparer.Ordinal))
         {
-            // Skip lost nodes that are not in the cluster state. The node from which the cluster is recovered may never have
-            // received the log entries that added them.
+            // Skip any lost node that the cluster state does not contain. This can happen if the surviving node never received
+            // the log entry that added the lost node.
             if (transaction.State.Nodes.Find(lost) is { } node && NodeLifecycle.Allows(node.State, NodeState.Unreachable))
             {
                 transaction.Change(node, node.WithState(NodeState.Unreachable), "node.state");

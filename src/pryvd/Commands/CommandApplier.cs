@@ -48,9 +48,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
         if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
-            // From command set version 4 on, a command that is not applied leaves the cluster time unchanged. Otherwise the time
-            // would advance while the expiry times of deleted components stay the same, and their data would be deleted too
-            // early.
+            // From command set version 4 on, a command that is not applied must not advance the cluster time. Such a command does
+            // not adjust the expiry times of deleted components, so advancing the time could delete their data too early.
             return Unchanged(
                 before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
                 command.Index,
@@ -153,9 +152,9 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     }
 
     /// <summary>
-    /// Runs the command handler, and rejects the command if a bug throws an exception. An uncaught exception would stop every
-    /// node, and would do so again after each restart. Errors from reading the local database are not caught, because they affect
-    /// only this node.
+    /// Runs the command handler, and rejects the command if the handler throws because of a bug. Every node applies the same
+    /// command, so an uncaught exception would crash all nodes, again after each restart. Errors from reading the local database
+    /// are not caught, because they affect only this node.
     /// </summary>
     private static CommandReply TryDispatch(
         StateTransaction transaction,

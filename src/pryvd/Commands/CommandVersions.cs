@@ -22,23 +22,23 @@ public static class CommandVersions
     public const uint First = 1;
 
     /// <summary>
-    /// The command set version that adds everything that release 0.1 does not support. Until 0.6: the code that checks whether
-    /// the cluster or a node supports this version is needed only for upgrades.
+    /// The command set version that contains all features added after release 0.1. Until 0.6: the checks for this version are
+    /// needed only for upgrades from older releases.
     /// </summary>
     public const uint Second = 2;
 
-    /// <summary>The command set version that adds everything that release 0.2 does not support.</summary>
+    /// <summary>The command set version that contains the features added after release 0.2.</summary>
     public const uint Third = 3;
 
-    /// <summary>The command set version that adds everything that release 0.3 does not support.</summary>
+    /// <summary>The command set version that contains the features added after release 0.3.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>The command set version that adds everything that release 0.4 does not support.</summary>
+    /// <summary>The command set version that contains the features added after release 0.4.</summary>
     public const uint Fifth = 5;
 
     /// <summary>
-    /// Returns the command set version that a node must support to apply the command. This is the highest version among the
-    /// command's fields, values, settings and component keys.
+    /// Returns the command set version that a node must support to apply the command. Each field, value, setting and component
+    /// key in the command requires some version, and the highest one is returned.
     /// </summary>
     public static uint RequiredBy(CommandEnvelope command) =>
         Math.Max(
@@ -62,8 +62,8 @@ public static class CommandVersions
     public const uint MinCompatible = Third;
 
     /// <summary>
-    /// Returns the command set version that enables all optional features of the command. For example, only a newer version
-    /// retains a component's earlier specs for automatic rollback, or leaves a tombstone when a user is removed.
+    /// Returns the command set version at which the command has all its optional effects. For example, removing a user leaves a
+    /// tombstone only in newer versions. Likewise, only newer versions keep a component's earlier specs for automatic rollback.
     /// </summary>
     public static uint PreferredBy(CommandEnvelope command) =>
         command.CommandCase is Case.PutComponent or Case.RemoveUsers
@@ -73,8 +73,8 @@ public static class CommandVersions
             : RequiredBy(command);
 
     /// <summary>
-    /// Whether the command changes a standby or removes an instance. From command set version 5 on, such a command also records
-    /// which copies of the instance's data exist.
+    /// Whether the command changes an instance's standby copy or removes an instance. From command set version 5 on, such a
+    /// command also records which copies of the instance's data exist.
     /// </summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
@@ -118,7 +118,8 @@ public static class CommandVersions
     }
 
     /// <summary>
-    /// Returns the release that a node runs, for display. Until 0.6: both releases before 0.3 report themselves as 0.1.0.
+    /// Returns the pryvd release that a node runs, for display. Until 0.6: releases 0.1 and 0.2 need special handling, because
+    /// both report themselves as 0.1.0.
     /// </summary>
     public static string ReleaseOf(Node node) => node.CommandVersion < Third ? ReleaseOf(node.CommandVersion) : node.Version;
 

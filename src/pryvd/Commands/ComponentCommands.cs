@@ -12,7 +12,9 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class ComponentCommands
 {
-    /// <param name="isForJob">True if a job makes this change to a clone that the job manages.</param>
+    /// <param name="isForJob">
+    /// True if the changed component is a clone, and the change comes from the job that manages the clone.
+    /// </param>
     public static CommandReply Apply(StateTransaction transaction, PutComponent command, bool isForJob = false)
     {
         if (command.Writes.Count is 0 or > Limits.WritesInCommand || HasRepeatedName(command))
@@ -207,8 +209,8 @@ internal static class ComponentCommands
     }
 
     /// <summary>
-    /// Whether the change switches between a single-process component and a component with parts. The two kinds use different
-    /// paths in the instance's data folder, so the existing data would no longer be found.
+    /// Whether the change turns a single-program component into a component with several services (parts), or the reverse. The
+    /// two kinds use different paths in the instance's data folder, so the existing data would no longer be found.
     /// </summary>
     private static bool WouldOrphanData(StateTransaction transaction, ComponentSpec old, ComponentSpec spec) =>
         (old.Parts.Count > 0) != (spec.Parts.Count > 0)
@@ -282,7 +284,8 @@ internal static class ComponentCommands
         long released = 0;
         if (spec.Hooks.ContainsKey(HookNames.Release))
         {
-            // A new clone skips the 'release' hook, because the hook has already run on the data that the clone is copied from.
+            // A new clone skips the 'release' hook (for example a database migration), because the hook has already run on the
+            // data that the clone copies.
             var isNewClone = old is null && spec.Cloned is not null;
             released = isRollback || keepsRunning || isNewClone ? item.RunVersion : old?.Released ?? 0;
         }

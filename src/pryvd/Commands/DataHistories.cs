@@ -7,8 +7,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Updates the <see cref="DataHistory"/> of an instance when decisions are applied. The history is empty before command set
-/// version 5.
+/// Updates an instance's <see cref="DataHistory"/> when the leader's decisions about the instance are applied. No history is
+/// recorded before command set version 5.
 /// </summary>
 public static class DataHistories
 {
@@ -16,8 +16,8 @@ public static class DataHistories
     public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>
-    /// Builds the decision that records that an operator replaced the instance's data. The new data is treated as unrelated to
-    /// earlier copies, so it starts a new lineage.
+    /// Builds the decision that records that an operator replaced the instance's data. From then on, the cluster treats the new
+    /// data as unrelated to all earlier copies.
     /// </summary>
     public static Decision Replacement(ClusterState state, Assignment assignment, string reason) =>
         new()
@@ -33,7 +33,7 @@ public static class DataHistories
     internal static bool AreRecorded(StateTransaction transaction) =>
         transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
 
-    /// <summary>Returns the data history after the standby is assigned to another node or removed.</summary>
+    /// <summary>Returns an instance's data history after its standby copy was assigned to another node or removed.</summary>
     internal static DataHistory AfterStandbyChange(StateTransaction transaction, Assignment old, NodeId? standbyNode)
     {
         var history = old.History;
@@ -52,8 +52,8 @@ public static class DataHistories
             return history.WithoutPreviousStandby() with { StandbyTerm = history.PreviousStandbyTerm };
         }
 
-        // Remember the old standby node as a fallback until the new standby is complete. If an earlier change of the standby node
-        // is still unfinished, the old standby is itself incomplete, so keep the existing fallback.
+        // Remember the node with the old standby copy as a fallback until the copy on the new node is complete. Do not overwrite
+        // an existing fallback. It means that an earlier move of the standby is unfinished, so the old standby is incomplete too.
         if (history.PreviousStandby is null && LostHome.StandbyNodeOf(transaction.State, old) is { } previous)
         {
             history = history with { PreviousStandby = previous.Id, PreviousStandbyTerm = history.StandbyTerm };
@@ -66,8 +66,8 @@ public static class DataHistories
     }
 
     /// <summary>
-    /// Returns the data history after the instance's data folder has moved to another node. If that node held a standby, the
-    /// standby is removed from the history.
+    /// Returns the data history after the instance's data folder has moved to another node. If the destination node held a
+    /// standby copy of the data, that copy is removed from the history.
     /// </summary>
     internal static DataHistory AfterMove(Assignment old, NodeId target)
     {
@@ -80,7 +80,8 @@ public static class DataHistories
     }
 
     /// <summary>
-    /// Copies the data history and the standby node into the record that the cluster keeps of a removed instance's data.
+    /// When an instance is removed, the cluster keeps a record of its leftover data. This method copies the instance's data
+    /// history and the node of its standby copy into that record.
     /// </summary>
     internal static OrphanedHome Remember(StateTransaction transaction, Assignment old, OrphanedHome orphaned)
     {
@@ -89,8 +90,8 @@ public static class DataHistories
             return orphaned;
         }
 
-        // If the standby was being moved to another node, record the previous standby node. The new standby will never be
-        // completed, because standbys are not refreshed after their instance is removed.
+        // If the standby copy was being moved to another node, record the node that it was moving from. The copy on the new node
+        // will never be completed, because standby copies are not refreshed after their instance is removed.
         var previous = old.History.PreviousStandby is { } id ? transaction.State.Nodes.Find(id) : null;
         var standbyNode = previous is { IsRemoved: false } ? previous.Id : old.Standby;
         var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby() with

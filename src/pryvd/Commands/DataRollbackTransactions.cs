@@ -11,8 +11,8 @@ namespace Pryvd.Commands;
 internal static class DataRollbackTransactions
 {
     /// <summary>
-    /// Records that the instance's data was copied before the update, which allows the new version to start. Returns an error
-    /// message, or null on success.
+    /// Records that the instance's data was copied before an update, which allows the new component version to start. Returns an
+    /// error message, or null on success.
     /// </summary>
     public static string? RecordCopy(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
@@ -43,8 +43,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Records that the instance's data was restored for a rollback. The log index of the assignment's last change is not
-    /// updated, because other decisions in the same job step are validated against that index.
+    /// Records that the instance's data was restored for a rollback. The assignment's last-changed log index is deliberately left
+    /// as it is. Other decisions in the same job step are checked against that index and would otherwise be rejected.
     /// </summary>
     public static string? RecordReturn(StateTransaction transaction, Component component, Assignment old)
     {
@@ -61,8 +61,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Returns the data rollback state of an instance after a job has moved it to another node. Only a failover changes this
-    /// state. A failover is recognized by the standby's snapshot time in the decision.
+    /// Returns the data rollback state of an instance after a job has moved it to another node. The state changes only if the
+    /// move is a failover, which is the case if the decision contains the snapshot time of a standby copy.
     /// </summary>
     public static RollbackData AfterMove(StateTransaction transaction, Decision decision, Component component, Assignment old) =>
         decision.CopyMomentMs == 0
@@ -70,10 +70,12 @@ internal static class DataRollbackTransactions
             : Settled(transaction, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
 
     /// <summary>
-    /// Schedules a data restore wherever the data was written by a version newer than the rollback target. This includes the data
-    /// folders of removed instances.
+    /// Schedules a data restore for every instance whose data was written by a component version newer than the one being rolled
+    /// back to. This includes the leftover data folders of removed instances.
     /// </summary>
-    /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
+    /// <param name="isAutomatic">
+    /// True if the leader decided on the rollback automatically, false if an operator requested it.
+    /// </param>
     /// <returns>The time of the oldest pre-update snapshot that will be restored, or null if there is none.</returns>
     public static long? RequireReturn(StateTransaction transaction, ComponentVersion target, bool isAutomatic)
     {
@@ -102,16 +104,17 @@ internal static class DataRollbackTransactions
 
         RollbackData Marked(RollbackData data, long dataVersion, long replacedMs)
         {
-            // An automatic rollback needs no data restore if the target version runs the same program, so that the update only
-            // failed its health checks.
+            // An automatic rollback does not need to restore the data if the old and the new component version run the same
+            // program. In that case the update failed only because of its health checks.
             var isSameProgram = isAutomatic && DataRollbacks.RunsSame(state, dataVersion, target.Spec);
             if (isSameProgram || !DataRollbacks.IsNewerThan(state, target, dataVersion, data.Copy))
             {
                 return data;
             }
 
-            // A pre-update snapshot cannot be used if it was already restored once, because it then belongs to an earlier update.
-            // An automatic rollback also cannot use the snapshot if an operator replaced the data after it was taken.
+            // Check whether the snapshot taken before the update can be restored. A snapshot that was already restored once is
+            // unusable, because it belongs to an earlier update. For an automatic rollback, a snapshot is also unusable if an
+            // operator has since replaced the data.
             var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.SnapshotTimeMs);
             return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
@@ -129,8 +132,8 @@ internal static class DataRollbackTransactions
                 .ToList()
         )
         {
-            // An instance that is not yet on the current component version stays blocked, because it must be updated before it
-            // starts.
+            // Unblock the instance only if it already has the current component version. Any other instance must be updated
+            // before it may start.
             var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;
             var data = assignment.Rollback with { DataVersion = dataVersion, ReturnTo = 0 };
             transaction.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
@@ -138,8 +141,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Decides again whether an instance that is already on the current component version may start on its data. This is normally
-    /// decided when the instance is updated, but no further update will follow.
+    /// Decides whether an instance that already has the current component version may start with its existing data. This check
+    /// normally happens when an instance is updated, but this instance will not be updated again.
     /// </summary>
     private static RollbackData Settled(
         StateTransaction transaction,

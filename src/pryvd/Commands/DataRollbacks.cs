@@ -4,14 +4,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// The rules of <c>rollback: data</c>, shared by commands, the planner and the nodes. An update stops the instance and copies its
-/// data before the new version starts. After a rollback, the instance does not start until this pre-update copy is restored.
+/// The rules for components with the setting <c>rollback: data</c>. An update stops the instance and copies its data before the
+/// new version starts. After a rollback, the instance does not start until that copy is restored. Commands, the planner and the
+/// nodes all use these rules.
 /// </summary>
 public static class DataRollbacks
 {
     /// <summary>
-    /// Whether the data copies taken before an update are recorded in the cluster state. Until 0.6: a cluster with nodes of
-    /// release 0.4 copies the data while the instance runs, and records nothing.
+    /// Whether the data copies taken before an update are recorded in the cluster state. Until 0.6: this is false in a cluster
+    /// with nodes of release 0.4, which copy the data while the instance runs and do not record the copy.
     /// </summary>
     public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
 
@@ -44,7 +45,9 @@ public static class DataRollbacks
         return needsReturn ? previous : Admit(state, component, previous with { ReturnTo = 0 });
     }
 
-    /// <summary>Returns the rollback state of an instance that fails over to a standby with the given snapshot time.</summary>
+    /// <summary>
+    /// Returns the data rollback state of an instance that fails over to a standby copy of its data, taken at the given time.
+    /// </summary>
     public static RollbackData AfterFailover(Component component, RollbackData data, long standbyMs)
     {
         if (data.Copy is not { } copy)
@@ -58,8 +61,8 @@ public static class DataRollbacks
             return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
         }
 
-        // The standby, which now becomes the instance's data folder, holds the snapshot from before the update. The new component
-        // version has therefore not written to this data.
+        // The instance fails over to a standby copy that was taken before the update. The new component version has therefore not
+        // written to this data.
         var needsCheck = data.BlocksStart || (component.Update.IsTrial && copy.ReturnedMs == 0);
         return needsCheck ? new RollbackData(copy.DataVersion, null, 0) : RollbackData.None;
     }
@@ -76,7 +79,10 @@ public static class DataRollbacks
     public static bool IsTooNew(ClusterState state, ComponentVersion target, PreUpdateCopy copy) =>
         IsNewerThan(state, target, copy.DataVersion, copy: null);
 
-    /// <summary>Whether the instance stays stopped until its standby node has taken the pre-update snapshot.</summary>
+    /// <summary>
+    /// Whether the instance must stay stopped until the node with its standby copy has taken the snapshot that precedes an
+    /// update.
+    /// </summary>
     public static bool AwaitsCopy(Component component, Assignment assignment) =>
         assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
 
@@ -88,8 +94,8 @@ public static class DataRollbacks
         preUpdate?.Version == version && preUpdate.SnapshotTimeMs >= assignment.History.ReplacedMs;
 
     /// <summary>
-    /// Whether the standby must catch up before the instance stops for an update. Catching up shortens the final copy after the
-    /// stop, and proves that the standby node works.
+    /// Whether the instance's standby copy must be refreshed before the instance stops for an update. Refreshing it first leaves
+    /// less data to copy while the instance is stopped, and proves that the standby's node works.
     /// </summary>
     public static bool AwaitsCatchUp(ClusterState state, Component component, Assignment assignment, StandbyCopy? standby)
     {
@@ -104,15 +110,16 @@ public static class DataRollbacks
     }
 
     /// <summary>
-    /// Whether the given version runs the same program as the spec. False if the version is no longer in the component's history.
+    /// Whether the given component version and the given spec run the same program. False if that version is no longer in the
+    /// component's history.
     /// </summary>
     public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>
         state.Running.Versions.Find(spec.Name, version) is { } known
         && RuntimeSpec.Fingerprint(known.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true);
 
     /// <summary>
-    /// Decides whether the current version may start on the instance's data immediately, or whether a new pre-update snapshot is
-    /// needed first.
+    /// Decides whether the current component version may start with the instance's data immediately, or whether the data must
+    /// first be snapshotted for a possible rollback.
     /// </summary>
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
@@ -125,8 +132,8 @@ public static class DataRollbacks
             return data with { DataVersion = 0 };
         }
 
-        // Reuse the existing pre-update snapshot if the previous update never ran successfully. A rollback would undo both the
-        // previous update and this one.
+        // If the previous update never ran successfully, reuse the snapshot that was taken before that update. No new snapshot is
+        // needed, because a rollback would undo both updates.
         if (
             data.Copy is { ReturnedMs: 0 } copy
             && copy.LastRunVersion == data.DataVersion

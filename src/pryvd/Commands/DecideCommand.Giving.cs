@@ -8,14 +8,14 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Decisions that transfer data, or the right to write it, to another node. Each is a single log entry, so there is no
-/// intermediate state.
+/// Applies the decisions that transfer an instance's data, or the right to write that data, to another node. Each decision is a
+/// single log entry, so a transfer is atomic.
 /// </summary>
 internal static partial class DecideCommand
 {
     /// <summary>
-    /// Assigns an instance's data folder (home) to another node. No other decision does this. All data must already be on the
-    /// target node, and the instance must be stopped.
+    /// Makes another node the owner of an instance's data folder. This is the only decision that changes the owner. All data must
+    /// already be on the target node, and the instance must be stopped.
     /// </summary>
     private static string? Move(StateTransaction transaction, Decision decision, Component component, Assignment old, long job)
     {
@@ -58,12 +58,13 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
-        // A stateless instance has no data folder to transfer. If an earlier spec left a data folder on the target node, that
-        // folder keeps its original job id.
+        // A stateless instance has no data folder to transfer. The target node may still have a folder from an earlier version of
+        // the component. In that case, keep the job id that is recorded for that folder.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };
         if (old.Spec.KeepsData && old.Previous is not null && id == old.Standby)
         {
-            // Schedules the 'release' hook, because after a failover the standby's data may predate the last update.
+            // Schedule the component's 'release' hook (for example a database migration). After a failover, the data may be older
+            // than the component's last update.
             next = WithReleaseDue(next);
         }
 
@@ -72,8 +73,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns the reason why the node cannot accept the instance's data folder, or null. A standby's node accepts a failover
-    /// even while it is cordoned or being drained.
+    /// Returns the reason why the node cannot accept the instance's data folder, or null. The node with the instance's standby
+    /// copy accepts a failover even while it is cordoned or being drained.
     /// </summary>
     private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
@@ -90,14 +91,14 @@ internal static partial class DecideCommand
     {
         var history = old.History with { Lineage = transaction.Index.Value, ReplacedMs = transaction.TimeMs };
 
-        // Cancel a pending data rollback when an operator adopts or forgets data, so that the new data is not overwritten. A
-        // restore job updates the rollback state separately.
+        // If an operator replaces or discards the instance's data, cancel any pending data rollback, which would overwrite the
+        // new data. If a restore job replaces the data, the job updates the rollback state itself.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
         var next = old with { History = history, Rollback = rollback };
         if (ReleaseSteps.HasRelease(old.Spec))
         {
-            // Forces a restart, so that the node runs the release steps again even though they already succeeded for this
-            // version.
+            // Force a restart, so that the node runs the 'release' hook (for example a database migration) again, although it
+            // already succeeded for this component version.
             next = WithReleaseDue(next) with { Restart = transaction.Index.Value, RestartsChanged = false };
         }
 
@@ -106,9 +107,9 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Schedules the 'release' hook for an instance whose data may be older than its component version. The node skips the hook
-    /// if the data's marker file shows that this version has already run on the data. The first version of a component is exempt,
-    /// because no older data exists.
+    /// Schedules the 'release' hook (for example a database migration) for an instance whose data may be older than its component
+    /// version. The node skips the hook if the metadata file in the data folder shows that this version has already used the
+    /// data. Nothing is scheduled for a component's first version, because no older data exists.
     /// </summary>
     private static Assignment WithReleaseDue(Assignment assignment) =>
         assignment.RunVersion > 1 && assignment.Spec.Hooks.ContainsKey(HookNames.Release)
@@ -137,8 +138,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Sets the standby node. The assignment's change index stays the same, because the node that runs the instance does not need
-    /// to act.
+    /// Sets the node that stores the instance's standby copy. The assignment is not marked as changed, because the node that runs
+    /// the instance has nothing to do.
     /// </summary>
     private static string? SetStandby(StateTransaction transaction, Decision decision, Assignment old)
     {

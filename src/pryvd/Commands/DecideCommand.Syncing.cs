@@ -21,7 +21,9 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>Records when the wait for a failover began, so that every node can report it.</summary>
+    /// <summary>
+    /// Records the time at which the instance started waiting for a failover, so that every node can show how long it has waited.
+    /// </summary>
     private static string? RecordFailoverWait(StateTransaction transaction, Decision decision, Assignment old)
     {
         var next = old with { AwaitingMs = transaction.TimeMs };
@@ -48,8 +50,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Records whether a follower replica is in sync with its primary. The log index of the assignment's last change is not
-    /// updated, because the follower's node does not need to act.
+    /// Records whether a follower replica is in sync with its primary. The assignment is not marked as changed, because the
+    /// follower's node has nothing to do.
     /// </summary>
     private static void SetInSync(StateTransaction transaction, Assignment old, Decision decision, bool isInSync)
     {

@@ -67,9 +67,9 @@ internal static partial class DecideCommand
         var component = transaction.State.Running.Components.GetValueOrDefault(decision.Component);
         var old = transaction.State.Running.Assignments.Find(instance);
 
-        // A decision is normally rejected if its instance has changed since the decision was made. Skip this check if a job
-        // records a data replacement right after its own decision on the same instance, because that decision has already passed
-        // the check.
+        // A decision is normally rejected as stale if its instance has changed in the meantime. Skip this check for a job's
+        // decision to replace data if the same log entry has just changed the instance. That earlier change already passed the
+        // check.
         var followsOwnChange = job > 0 && decision.Action == JobDecision.Replace && old?.Changed == transaction.Index;
         if (!followsOwnChange && CheckNotStale(decision, component, old) is { } stale)
         {
@@ -246,9 +246,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns what the cluster has recorded about the instance's data folder on the target node. This includes a folder left
-    /// behind when the instance was removed. Without that record, an instance that is added again could silently start on
-    /// outdated data.
+    /// Returns what the cluster has recorded about the instance's data folder on the target node, even if the instance was
+    /// removed and left the folder behind. Otherwise an instance that is added again could silently start with outdated data.
     /// </summary>
     private static (bool IsMade, long Job, long From) HomeOn(StateTransaction transaction, Decision decision, Assignment? old)
     {
@@ -269,8 +268,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns the version whose 'release' hook this instance must run, or 0. Only the first instance that starts with a new
-    /// version runs the hook.
+    /// Returns the component version whose 'release' hook (for example a database migration) this instance must run, or 0. Only
+    /// the first instance that starts with a new version runs the hook.
     /// </summary>
     private static long Release(StateTransaction transaction, Component component, InstanceId instance) =>
         component.IsReleasePending
@@ -353,8 +352,8 @@ internal static partial class DecideCommand
         };
         if (next.Rollback.BlocksStart)
         {
-            // Stop all parts of the instance, so that the data copy taken before the update contains every write of the previous
-            // version.
+            // Stop all services (parts) of the instance, so that the data copy taken before the update contains every write of
+            // the previous version.
             next = next with { Wanted = false, Unchanged = Assignment.NoParts };
         }
 

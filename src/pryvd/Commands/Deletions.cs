@@ -7,18 +7,22 @@ namespace Pryvd.Commands;
 
 /// <summary>
 /// Manages deleted components. Their versions and data are retained until they expire, so that a rollback can restore both. Data
-/// is deleted only when a purge command is committed to the log. Each node then deletes the component's data that is older than
-/// the command (<see cref="ComponentTables.EmptyFrom"/>).
+/// is deleted only when a purge command is committed to the log. Each node then deletes the component's data from before that
+/// command (<see cref="ComponentTables.EmptyFrom"/>).
 /// </summary>
 internal static class Deletions
 {
-    /// <summary>Maximum interval between log commands while any deleted component is waiting to expire.</summary>
+    /// <summary>
+    /// While a deleted component is waiting to expire, the leader writes a command to the log at least this often. Longer gaps in
+    /// the log then reveal that the cluster was down.
+    /// </summary>
     public const long WriteIntervalMs = MsPerHour;
 
     private const long MsPerHour = 3_600_000;
 
     /// <summary>
-    /// The longest normal gap between two log commands. It is twice the maximum write interval, to allow for a leader change.
+    /// The longest gap between two commands in the log that still counts as normal operation. It is twice the interval at which
+    /// the leader writes commands, to allow for a leader change.
     /// </summary>
     private const long MaxWriteGapMs = 2 * WriteIntervalMs;
 
@@ -26,7 +30,8 @@ internal static class Deletions
         ComponentEnumNames.TryParse<DataRetention>(command.Data, out var data) ? data : DataRetention.Stays;
 
     /// <summary>
-    /// Finishes the deletion of a component once it has no instances and no components derived from it. Does nothing before that.
+    /// Finishes deleting a component once all its instances, and all components that were generated from it, are gone. Until
+    /// then, this method does nothing.
     /// </summary>
     public static void RemoveIfEmpty(StateTransaction transaction, Component component)
     {
@@ -81,8 +86,8 @@ internal static class Deletions
 
     /// <summary>
     /// Postpones the expiry of all deleted components after an unusually long gap between two commands. Such a gap means that the
-    /// cluster was off or its clocks jumped. Only running time counts towards expiry, so neither downtime nor a wrong time server
-    /// can cause data to be deleted.
+    /// cluster was off or its clocks jumped. The gap must not count towards expiry, or downtime or a wrong time server could
+    /// cause data to be deleted.
     /// </summary>
     /// <param name="transaction">The transaction of the first command after the gap.</param>
     /// <param name="passedMs">Time since the previous command.</param>
@@ -102,8 +107,8 @@ internal static class Deletions
         ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
 
     /// <summary>
-    /// Cancels the expiry of all deleted components after the cluster was recovered or restored. The recovered state may be
-    /// missing a later rollback that brought a deleted component back, so its data must not be deleted automatically.
+    /// Cancels the expiry of all deleted components after the cluster was recovered or restored. A component that the recovered
+    /// state shows as deleted may have been brought back later, so its data must not be deleted automatically.
     /// </summary>
     public static void CancelExpiries(StateTransaction transaction) => ChangeExpiries(transaction, _ => 0);
 

@@ -6,9 +6,9 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Keeps derived components consistent with their owner. A derived component runs the extra copies of one part of the owner
-/// component on other nodes (<see cref="SpreadParts"/>). It changes in the same transaction as its owner, and operators cannot
-/// change it directly.
+/// Keeps derived components consistent with the component that owns them. A derived component is generated to run extra copies of
+/// one of its owner's services (parts) on other nodes (<see cref="SpreadParts"/>). It changes in the same transaction as its
+/// owner, and operators cannot change it directly.
 /// </summary>
 internal static class DerivedComponents
 {
@@ -41,8 +41,8 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// Whether the component needs the private network. It does if one of its parts runs on several nodes and must reach the
-    /// other parts from there.
+    /// Whether the component needs the private network. It does if one of its services (parts) runs on several nodes and must
+    /// reach the component's other services from there.
     /// </summary>
     public static bool NeedsNetwork(Component component) =>
         component is { Deleting: false, Spec.Parts.Count: > 1 } && component.Spec.Parts.Any(part => part.Nodes > 1);
@@ -52,9 +52,9 @@ internal static class DerivedComponents
         + $"command for {derived.Owner}, or change 'nodes' in its file";
 
     /// <summary>
-    /// Creates, updates and deletes the derived components, which run the owner component's parts on other nodes. Nothing changes
-    /// while a new version of the owner is still being verified. A version therefore reaches the other nodes only after its
-    /// release steps have run and it has been healthy.
+    /// Creates, updates and deletes the derived components, which run copies of the owner component's services on other nodes.
+    /// Nothing changes while a new version of the owner is still being verified. The other nodes therefore get a version only
+    /// after its 'release' hook has run and it has been healthy.
     /// </summary>
     public static void Follow(StateTransaction transaction, Component owner, bool isRollback)
     {
@@ -111,8 +111,8 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// When an update of a derived component has failed, returns its owner component and the version to roll the owner back to.
-    /// Returns null if the owner has since been updated again, or has no earlier version.
+    /// Handles a failed update of a component that was generated from another component (its owner). Returns the owner and the
+    /// version to roll the owner back to. Returns null if the owner has since been updated again, or has no earlier version.
     /// </summary>
     /// <param name="target">The version of the derived component that last ran.</param>
     public static (Component Owner, ComponentVersion Previous)? FindOwnerRollback(

@@ -45,7 +45,10 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
 /// <param name="Needs">The command set version that the command requires.</param>
 public sealed record NewerCommand(LogIndex Index, uint Needs)
 {
-    /// <summary>Builds the error message, which recommends installing the version of a node that supports the command.</summary>
+    /// <summary>
+    /// Builds the error message. It recommends upgrading to the pryvd version that runs on another node which supports the
+    /// command.
+    /// </summary>
     public string Describe(ClusterState state) =>
         $"stopped applying before index {Index}: the command there was written by a newer version (it needs command set {Needs}, this build knows {CommandVersions.Known}). "
         + $"No data was damaged; install {(state.Nodes.Active.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";

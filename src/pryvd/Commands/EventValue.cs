@@ -31,7 +31,8 @@ internal static class EventValue
 
         return (version == 1 ? default : Shown(version - 1), Shown(version));
 
-        // A variable that was pruned and created again restarts at version 1, so ignore versions written after the event.
+        // Ignore versions that were written after the event. They can belong to a different variable of the same name, because
+        // version numbers restart at 1 when a variable is pruned and created again.
         Utf8Text Shown(long number) =>
             find($"{number}{key[colon..]}") is { } found && found.Index <= at
                 ? From(found.DisplayValue)

@@ -26,7 +26,7 @@ public interface IRecords
     RequestId? OldestRequest(int number);
 }
 
-/// <summary>The parts of a stored event that pruning needs.</summary>
+/// <summary>The fields of a stored event that are needed to decide whether to delete the event.</summary>
 public readonly record struct RetainedEvent(EventPosition Position, long TimeMs) : IComparable<RetainedEvent>
 {
     public int CompareTo(RetainedEvent other) => Position.CompareTo(other.Position);

@@ -166,8 +166,8 @@ internal static class JobCommand
     }
 
     /// <summary>
-    /// Returns the next job id. Ids must always increase, because a moved data folder stores the id of its move job on disk. A
-    /// cluster recovery or restore may lose the latest ids, so each recovery starts a new epoch with a higher id range.
+    /// Returns the next job id. Ids must always increase, because a job that moves a data folder stores its id on disk with that
+    /// folder. A cluster recovery or restore may lose the latest ids, so ids continue in a higher range after each recovery.
     /// </summary>
     private static long NextId(ClusterState state) =>
         Math.Max(

@@ -45,7 +45,7 @@ public static class Limits
     /// <summary>Maximum total length of the retained spec versions of one component.</summary>
     public const int SpecHistoryCharacters = 256 << 10;
 
-    /// <summary>Maximum number of removed instances whose data is tracked.</summary>
+    /// <summary>Maximum number of removed instances whose leftover data the cluster keeps a record of.</summary>
     public const int OrphanedHomes = Instances;
 
     /// <summary>Maximum number of read-only copies of users' data.</summary>
@@ -58,7 +58,9 @@ public static class Limits
 
     public const int StatusesInCommand = 4_096;
 
-    /// <summary>Maximum length of a decision's reason and of a status detail.</summary>
+    /// <summary>
+    /// Maximum length, in characters, of the reason given for a planner decision and of the detail text in an instance status.
+    /// </summary>
     public const int ReasonCharacters = 500;
 
     /// <summary>Maximum number of running jobs, and also of retained finished jobs.</summary>
@@ -71,8 +73,8 @@ public static class Limits
     public const int JobCharacters = 128 << 10;
 
     /// <summary>
-    /// Maximum number of stored last-backup times: one per instance, one for the cluster state and one for the last scheduled
-    /// backup.
+    /// Maximum number of stored backup timestamps. There is one for each instance's last backup, one for the last backup of the
+    /// cluster state, and one for the last scheduled backup.
     /// </summary>
     public const int Backups = Instances + 2;
 

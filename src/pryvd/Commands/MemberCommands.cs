@@ -15,8 +15,8 @@ internal static class MemberCommands
             return rejection;
         }
 
-        // A rejoining node must present a new Raft member id. The exception is an observer that rejoins only to report that its
-        // disk was restored to an older state.
+        // A rejoining node must present a new Raft member id. The exception is an observer (a node outside the Raft group) that
+        // rejoins only to report that its disk was restored to an older state.
         if (
             (
                 !MemberId.TryParse(command.NewMember, out var member)

@@ -8,15 +8,15 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Handles a node whose disk was restored to an older state. If newer data for an instance may exist on another node, the
-/// instance does not start on the old data. Instead, a replica or standby takes over, or an operator decides. Other instances
-/// continue with their local data.
+/// Handles a node whose disk was restored to an older state. If another node may have newer data for an instance, the instance
+/// does not start with the old data. Instead, it fails over to a replica or a standby copy, or waits for an operator's decision.
+/// All other instances continue with their local data.
 /// </summary>
 internal static class OldDisks
 {
     /// <summary>
-    /// Records that the instance data on a node is older than the standbys on other nodes. Used when a node with a restored disk
-    /// can keep its Raft membership and does not have to rejoin.
+    /// Records that a node's disk was restored, so that its instance data is older than the standby copies on other nodes. Used
+    /// when the node can keep its Raft membership and does not have to rejoin.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
@@ -38,7 +38,7 @@ internal static class OldDisks
 
     /// <summary>Marks the node's data folders as outdated if newer data may exist on another node.</summary>
     /// <param name="node">The node, with the recorded details of its disk restore.</param>
-    /// <param name="standbys">The snapshot time of each instance's standby, as known to the leader.</param>
+    /// <param name="standbys">For each instance, the time at which its standby copy was taken, as known to the leader.</param>
     public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {
         var state = transaction.State;

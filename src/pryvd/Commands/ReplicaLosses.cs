@@ -6,12 +6,15 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Records that a follower replaced a primary whose node or data was lost. The cluster cannot know whether the follower had
-/// received all acknowledged writes, so the incident stays until an operator acknowledges it.
+/// Records an incident when a follower replica replaces a primary whose node or data was lost. The follower may be missing
+/// acknowledged writes, and the cluster cannot tell. The incident therefore stays open until an operator acknowledges it.
 /// </summary>
 internal static class ReplicaLosses
 {
-    /// <summary>Call this before the primary loses its role and its status.</summary>
+    /// <summary>
+    /// Records the possible data loss from promoting the follower replica. Call this before the old primary's role and status are
+    /// removed.
+    /// </summary>
     public static void Record(StateTransaction transaction, Assignment follower)
     {
         var state = transaction.State;
@@ -25,7 +28,10 @@ internal static class ReplicaLosses
         }
     }
 
-    /// <summary>Returns null if the primary was stopped first, as in a switchover or a shutdown.</summary>
+    /// <summary>
+    /// Returns the data-loss incident that promoting the follower replica would cause. Returns null if no writes can be lost, for
+    /// example because the primary was stopped cleanly first.
+    /// </summary>
     public static Incident? Find(ClusterState state, Assignment follower, long timeMs)
     {
         if (state.Running.Assignments.PrimaryOf(follower.Instance) is not { } primary)

@@ -34,8 +34,8 @@ public static class Roles
         };
 
     /// <summary>
-    /// For a removed instance, finds the data folder of its last primary replica. Only this folder is certain to contain all
-    /// data.
+    /// For a removed instance, finds the leftover data folder of the replica that was last the primary. Only that folder is
+    /// certain to contain all of the instance's data.
     /// </summary>
     private static OrphanedHome? FindOrphanedPrimaryHome(ComponentTables running, InstanceId instance) =>
         Enumerable

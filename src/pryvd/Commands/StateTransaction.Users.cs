@@ -9,9 +9,9 @@ namespace Pryvd.Commands;
 internal sealed partial class StateTransaction
 {
     /// <summary>
-    /// The epoch and index of this log entry, which are stored with each user that the entry creates. Null if the cluster has
-    /// never been recovered or restored (first epoch). Also null if the cluster may contain nodes of release 0.3, which do not
-    /// store this value.
+    /// The cluster's epoch (which increases with each recovery) and the index of this log entry. The value is stored with each
+    /// user that the entry creates. Null if the cluster has never been recovered or restored. Also null if the cluster may
+    /// contain nodes of release 0.3, which do not store this value.
     /// </summary>
     public string? CreationPosition =>
         State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
@@ -52,11 +52,11 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Deletes old tombstones of removed users. For each instance they are replaced by a single tombstone without a user name.
-    /// That tombstone shows that data restored from an older copy may still contain removed users.
+    /// Deletes old tombstones of removed users. One summary tombstone without a user name is kept for each instance. It warns
+    /// that data restored from an older copy may still contain removed users.
     /// </summary>
     /// <param name="rows">Keys of the tombstones.</param>
-    /// <param name="beforeMs">A time before which all users with these tombstones were removed.</param>
+    /// <param name="beforeMs">All users with these tombstones were removed before this time.</param>
     public void PruneTombstones(IReadOnlyCollection<string> rows, long beforeMs)
     {
         foreach (var row in rows)
@@ -76,7 +76,9 @@ internal sealed partial class StateTransaction
         }
     }
 
-    /// <summary>Must be called for every user that is added to or removed from an instance.</summary>
+    /// <summary>
+    /// Updates the number of users on an instance. Must be called for every user that is added to or removed from the instance.
+    /// </summary>
     public void AdjustUserCount(InstanceId instance, long delta)
     {
         if (delta == 0)

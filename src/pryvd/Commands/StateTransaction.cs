@@ -110,8 +110,8 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Records the current time as the time of the last backup of an instance or of the cluster state, or of the last scheduled
-    /// backup. If the table is full, the oldest entry is dropped, which normally belongs to a removed instance.
+    /// Records the current time as the time of a backup. The subject is an instance, the cluster state or the scheduled backup.
+    /// If the table of backup times is full, its oldest entry is dropped, which normally belongs to a removed instance.
     /// </summary>
     public void PutBackup(string subject)
     {

@@ -108,8 +108,8 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Marks the 'release' hook as completed once an instance is healthy on the new version. No instance runs the hook again for
-    /// that version.
+    /// Marks the 'release' hook (for example a database migration) as completed once an instance is healthy on the new component
+    /// version. No instance runs the hook again for that version.
     /// </summary>
     private static void RecordRelease(StateTransaction transaction, InstanceId instance)
     {
@@ -120,8 +120,8 @@ internal static class StatusCommands
         {
             transaction.Change(assignment, assignment with { Release = 0 }, "instance.released");
 
-            // Update the component only if its 'release' hook is still pending. Otherwise, after a rollback, this update could
-            // make the restored version appear to need the hook again.
+            // Write to the component only if its 'release' hook is still pending. Otherwise, after a rollback, the write could
+            // wrongly mark the hook of the restored version as pending.
             if (transaction.State.Running.Components[instance.Component] is { IsReleasePending: true } component)
             {
                 transaction.Put(component with { Released = assignment.RunVersion, Changed = transaction.Index });

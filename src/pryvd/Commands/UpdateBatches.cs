@@ -5,7 +5,7 @@ namespace Pryvd.Commands;
 
 /// <summary>
 /// Tracks update batches. A batch is a set of components that were changed by one command. The components of a batch are rolled
-/// back together, and each waits for the release steps (such as migrations) of the others.
+/// back together, and each waits for the 'release' hooks (such as database migrations) of the others.
 /// </summary>
 internal static class UpdateBatches
 {

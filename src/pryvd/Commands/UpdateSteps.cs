@@ -109,7 +109,8 @@ internal static class UpdateSteps
 
         if (DerivedComponents.FindOwnerRollback(transaction.State.Running, component, previous) is var (owner, ownerVersion))
         {
-            // Roll back the owner component instead. That also rolls back this component, which is derived from the owner.
+            // This component was generated from another component (its owner), so roll back the owner instead. That rolls back
+            // this component too.
             transaction.SetOutcome(component, VersionOutcome.Failed, reason);
             (component, previous) = (owner, ownerVersion);
         }

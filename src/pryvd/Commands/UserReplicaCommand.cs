@@ -52,8 +52,8 @@ internal static class UserReplicaCommand
     }
 
     /// <summary>
-    /// Removes all read-only replicas of a user's data, or only the replica on the given instance when the user moves to that
-    /// instance.
+    /// Removes the read-only replicas of a user's data. If an instance is given because the user moves there, only the replica on
+    /// that instance is removed.
     /// </summary>
     public static void RemoveReplicas(StateTransaction transaction, User user, int? onlyAt = null)
     {

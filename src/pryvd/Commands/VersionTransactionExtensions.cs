@@ -37,8 +37,8 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>
-    /// Records that the current component version has run successfully. Must be called before the instances restart, because a
-    /// restart resets the time for which they have been healthy.
+    /// Records that the current component version has run successfully. Must be called before the instances restart, because the
+    /// check depends on how long they have been healthy, and a restart resets that time.
     /// </summary>
     public static void MarkAsRun(this StateTransaction transaction, Component item)
     {
@@ -118,8 +118,8 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>
-    /// Whether the component's current version is fully rolled out. If only the health checks changed, the instances must also
-    /// pass the new checks. Until 0.6: nodes of release 0.2 do not wait for the new checks.
+    /// Whether the component's current version is fully rolled out. If an update changed only the health checks, the instances
+    /// must also have passed the new checks. Until 0.6: nodes of release 0.2 do not wait for the new checks to pass.
     /// </summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None

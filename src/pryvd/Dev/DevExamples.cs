@@ -21,7 +21,9 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
 
     public IReadOnlyList<DevExample> All { get; } = all;
 
-    /// <summary>Searches upwards from this program's folder. Returns an empty set if no examples are found.</summary>
+    /// <summary>
+    /// Finds the examples folder by searching upwards from this program's folder. Returns an empty set if no examples are found.
+    /// </summary>
     public static DevExamples Find()
     {
         for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)

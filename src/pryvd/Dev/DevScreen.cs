@@ -53,7 +53,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
     private async Task<(DevNode Node, StatusReply? Status)[]> ReadAsync() =>
         await Task.WhenAll(cluster.Nodes.Select(async n => (n, await n.StatusAsync())));
 
-    /// <summary>Returns the instances from the first node that reports any.</summary>
+    /// <summary>Asks the nodes in turn for the cluster's instances, and returns the first list that is not empty.</summary>
     private async Task<IReadOnlyList<Instance>> InstancesAsync()
     {
         foreach (var node in cluster.Nodes)

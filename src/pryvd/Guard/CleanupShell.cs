@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs a cleanup script when the guard dies for any reason. A helper shell (about 1 MB) blocks on a pipe that only the guard
-/// holds open, and runs the script when the pipe closes.
+/// Runs a cleanup script when the guard process dies for any reason. A helper shell (about 1 MB) blocks on a pipe that only the
+/// guard process holds open, and runs the script when the pipe closes.
 /// </summary>
 internal sealed class CleanupShell : IDisposable
 {
@@ -59,7 +59,9 @@ internal sealed class CleanupShell : IDisposable
         _ = Sys.Write(_pipe, bytes, bytes.Length);
     }
 
-    /// <summary>Runs the cleanup while the guard keeps running, and waits for the shell to finish.</summary>
+    /// <summary>
+    /// Runs the cleanup script now, without ending the guard process, and waits for the helper shell to finish.
+    /// </summary>
     public void Finish()
     {
         _ = Sys.Close(_pipe);

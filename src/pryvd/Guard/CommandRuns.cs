@@ -6,10 +6,12 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs short commands on behalf of the daemon. The guard runs them because child processes of the daemon would inherit the
-/// restrictions of its systemd unit. Used only by the guard's main thread.
+/// Runs short commands on behalf of the daemon. They run in the guard process, because children of the daemon would inherit the
+/// restrictions of the daemon's systemd unit. Used only by the main thread.
 /// </summary>
-/// <param name="marker">The random id that distinguishes this guard's processes from those of other guards.</param>
+/// <param name="marker">
+/// A random id that identifies the processes started by this guard process, in case several guards run on one machine.
+/// </param>
 internal sealed class CommandRuns(string marker)
 {
     private const int MaxCommands = 1_000;
@@ -28,7 +30,8 @@ internal sealed class CommandRuns(string marker)
             : -1;
 
     /// <param name="alive">
-    /// The running programs. A command for an isolated clone enters the Linux namespaces of its instance's programs.
+    /// The running programs of all instances. A command for an isolated clone of a component is run in the Linux namespaces of
+    /// that clone's programs.
     /// </param>
     /// <exception cref="GuardException">The command could not be started.</exception>
     public void Start(GuardCommand request, GuardCaller caller, ulong id, IEnumerable<Run> alive)
@@ -91,7 +94,9 @@ internal sealed class CommandRuns(string marker)
         }
     }
 
-    /// <summary>Kills the commands that a previous guard started, because their timeouts are no longer enforced.</summary>
+    /// <summary>
+    /// Kills the commands that a previous guard process started, because nothing enforces their timeouts any more.
+    /// </summary>
     public void KillOrphans()
     {
         var prefix = $"{MarkedCommands.Variable}={marker}.";

@@ -6,18 +6,21 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs short commands in containers on behalf of the daemon. Each command has its own thread, because a container engine may be
-/// slow or hang and must not block the guard. Used only by the guard's main thread.
+/// Runs short commands in containers on behalf of the daemon. Each command has its own thread, so that a slow or hung container
+/// engine cannot block the guard process. This class is used only by the main thread.
 /// </summary>
-/// <param name="marker">The random id that distinguishes this guard's processes from those of other guards.</param>
-/// <param name="inbox">The queue through which other threads pass work to the guard's main thread.</param>
+/// <param name="marker">
+/// A random id that identifies the processes started by this guard process, in case several guards run on one machine.
+/// </param>
+/// <param name="inbox">The queue through which other threads pass actions to the main thread of the guard process.</param>
 internal sealed class ContainerCommands(string marker, Inbox inbox)
 {
     private const int MaxCommands = 200;
 
     /// <summary>
-    /// Maximum number of commands per container that the container engine has not answered. The limit keeps repeated health
-    /// checks from piling up. It is above 1, so that a hook can still run to undo an earlier hook that got no answer.
+    /// Maximum number of commands per container for which the container engine has not responded. The limit keeps repeated health
+    /// checks from piling up. It is greater than 1, so that after a hook gets no response, a second hook can still run to undo
+    /// the first.
     /// </summary>
     internal const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;

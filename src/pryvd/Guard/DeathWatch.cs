@@ -4,9 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills the process groups of instances that have a lease, if the guard dies for any reason. A helper shell does the killing,
-/// and the guard sends it the full list of groups after each change. PR_SET_PDEATHSIG is not used, because it does not reach
-/// descendants.
+/// If the guard process dies for any reason, kills the process groups of all instances that may run only under a lease. A helper
+/// shell does the killing, and receives the full list of groups after each change. PR_SET_PDEATHSIG is not used, because it does
+/// not reach descendants.
 /// </summary>
 internal sealed class DeathWatch : IDisposable
 {
@@ -50,7 +50,8 @@ internal sealed class DeathWatch : IDisposable
     }
 
     /// <summary>
-    /// Makes the helper shell kill the remaining process groups. In an orderly shutdown the guard has already stopped them.
+    /// Makes the helper shell kill the remaining process groups. In an orderly shutdown, the guard process has already stopped
+    /// them.
     /// </summary>
     public void Dispose()
     {

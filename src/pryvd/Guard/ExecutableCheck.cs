@@ -36,8 +36,8 @@ internal static class ExecutableCheck
     }
 
     /// <param name="user">
-    /// The Unix account that runs the executable, or null for the guard's own account. The permissions of another account cannot
-    /// be checked in advance.
+    /// The Unix account that will run the executable, or null for the account of this process. The permissions of another account
+    /// cannot be checked in advance.
     /// </param>
     /// <exception cref="GuardException">The executable cannot run; the message says why.</exception>
     public static void Require(string executable, SystemUser? user)

@@ -4,8 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills process groups when their lease or grace period expires. It has its own thread, so no slow disk or program can delay it.
-/// Its timer uses CLOCK_BOOTTIME and fires immediately if it expired during a suspend.
+/// Kills an instance's process group when its lease expires or its grace period for stopping ends. A dedicated thread does the
+/// killing, so that a slow disk or program cannot delay it. The timer uses CLOCK_BOOTTIME, so a deadline that passes while the
+/// machine is suspended fires immediately on resume.
 /// </summary>
 internal sealed class Fence : IDisposable
 {
@@ -196,7 +197,7 @@ internal sealed class Fence : IDisposable
     }
 }
 
-/// <summary>Why the guard killed a process group: its lease expired, or its grace period for stopping did.</summary>
+/// <summary>Why a process group was killed: either its lease expired, or it did not stop within its grace period.</summary>
 internal enum FenceCause
 {
     None,

@@ -1,6 +1,8 @@
 namespace Pryvd.Guard;
 
-/// <summary>The guard cannot carry out a request. The message says what failed, why, and what to do.</summary>
+/// <summary>
+/// Thrown when the guard process cannot carry out a request. The message says what failed, why, and what to do.
+/// </summary>
 internal class GuardException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>The instance cannot be paused right now. The caller may retry.</summary>

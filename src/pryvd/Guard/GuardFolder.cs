@@ -4,7 +4,9 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>The guard's subfolder in the node's data folder. Only its owner can access it (mode 0700).</summary>
+/// <summary>
+/// The subfolder of the node's data folder that holds the files of the guard process. Only its owner can access it (mode 0700).
+/// </summary>
 internal sealed record GuardFolder(string Path)
 {
     private const string Supervised = "supervised";
@@ -15,7 +17,7 @@ internal sealed record GuardFolder(string Path)
 
     public string LogPath => System.IO.Path.Combine(Path, "guard.log");
 
-    /// <summary>The file from which daemons read the path of the socket.</summary>
+    /// <summary>The file from which the daemon reads the socket path of the guard process.</summary>
     public string AddressPath => System.IO.Path.Combine(Path, "address");
 
     public string DefaultSocket => System.IO.Path.Combine(Path, "socket");
@@ -63,10 +65,10 @@ internal sealed record GuardFolder(string Path)
 
     public IEnumerable<string> PipeFiles() => Directory.EnumerateFileSystemEntries(PipesPath);
 
-    /// <summary>The path of the socket on which this folder's guard listens when it is running.</summary>
+    /// <summary>Returns the path of the socket on which the guard process listens while it is running.</summary>
     public string Address() => AddressLines() is [var address, ..] ? address : DefaultSocket;
 
-    /// <summary>Whether the last guard ran under a supervisor such as systemd, which will start it again.</summary>
+    /// <summary>Whether the guard process last ran under a service manager such as systemd, which will restart it.</summary>
     public bool IsSupervised() => AddressLines() is [_, Supervised, ..];
 
     public void Announce(string socket, bool isSupervised) =>
@@ -74,10 +76,13 @@ internal sealed record GuardFolder(string Path)
 
     private string[] AddressLines() => File.Exists(AddressPath) ? File.ReadAllLines(AddressPath) : [];
 
-    /// <summary>The pid of the guard that holds or last held this folder's lock. Empty if there never was one.</summary>
+    /// <summary>
+    /// Returns the pid of the guard process that holds or last held this folder's lock. Empty if the folder was never locked.
+    /// </summary>
     public string LockHolderPid()
     {
-        // Opens the file with a system call. A FileStream would try to lock the file, which fails while the guard holds the lock.
+        // Open the lock file with a direct system call. A FileStream would try to lock the file, which fails while the guard
+        // process holds the lock.
         var file = Sys.Open(LockPath, Sys.ReadOnly | Sys.CloseOnExec, 0);
         if (file < 0)
         {
@@ -90,7 +95,10 @@ internal sealed record GuardFolder(string Path)
         return Encoding.ASCII.GetString(pid, 0, (int)Math.Max(0, length)).Trim();
     }
 
-    /// <summary>A random id that distinguishes this guard's processes from those of other guards on the machine.</summary>
+    /// <summary>
+    /// Returns the random id that identifies the processes started by this guard process, in case several guards run on one
+    /// machine. The id is created on first use.
+    /// </summary>
     public string GetOrCreateMarker()
     {
         if (File.Exists(MarkerPath) && File.ReadAllText(MarkerPath).Trim() is { Length: > 0 } marker)

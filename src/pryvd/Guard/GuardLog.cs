@@ -5,8 +5,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The guard's log file, limited in size, with one rotated file retained. A dedicated thread writes the file, so that a hung disk
-/// cannot block the thread that enforces leases.
+/// The log file of the guard process. Its size is limited, and one rotated file is kept. A dedicated thread writes the file, so
+/// that a hung disk cannot block the thread that enforces leases.
 /// </summary>
 internal sealed class GuardLog : IDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class GuardLog : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Callable from any thread; never waits for the disk.</summary>
+    /// <summary>Queues a message for the log file. Can be called from any thread, and never waits for the disk.</summary>
     public void Log(string message)
     {
         var now = _time.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
@@ -47,8 +47,8 @@ internal sealed class GuardLog : IDisposable
     }
 
     /// <summary>
-    /// Runs an action and logs any exception instead of crashing, because the guard is the parent of all instances. A short delay
-    /// follows each failure, so that a repeating failure does not flood the log.
+    /// Runs an action and logs any exception. The guard process must not crash, because it is the parent of all instances. A
+    /// short delay follows each failure, so that a repeating failure does not flood the log.
     /// </summary>
     public void RunGuarded(string what, Action work)
     {

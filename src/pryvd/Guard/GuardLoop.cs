@@ -5,7 +5,8 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The guard's main thread. It polls for callers, process exits and the stop signal, and handles them one at a time.
+/// The main loop of the guard process. It waits for client requests, process exits and the stop signal, and handles them one at a
+/// time.
 /// </summary>
 internal sealed class GuardLoop(
     GuardSocket socket,
@@ -18,7 +19,7 @@ internal sealed class GuardLoop(
 )
 {
     /// <summary>
-    /// Extra time after the longest stop grace period, during which the guard kills the processes that did not stop.
+    /// Extra time for killing the processes that did not stop within their grace period. It is added to the longest grace period.
     /// </summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(10);
 
@@ -27,7 +28,10 @@ internal sealed class GuardLoop(
 
     private volatile bool _isStopping;
 
-    /// <summary>Stops the processes that must not outlive the guard, then ends the loop. Callable from any thread.</summary>
+    /// <summary>
+    /// Stops the instances that must not keep running without the guard process, then ends the main loop. Callable from any
+    /// thread.
+    /// </summary>
     public void Stop()
     {
         _isStopping = true;
@@ -41,8 +45,8 @@ internal sealed class GuardLoop(
             PollOnce();
         }
 
-        // Wait for leased systemd units that are still starting, so that they are stopped together with all other processes that
-        // have a lease.
+        // Wait for systemd units that have a lease and are still starting. They must be stopped together with all other processes
+        // that have a lease.
         for (
             var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds;
             runs.IsStartingLeasedUnit && BootClock.NowMs() < end;
@@ -71,8 +75,8 @@ internal sealed class GuardLoop(
     }
 
     /// <summary>
-    /// Returns the processes to stop when the guard exits: all processes if the machine is shutting down, otherwise only
-    /// processes with a lease.
+    /// Returns the processes to stop when the guard process exits. If the machine is shutting down, all are stopped. Otherwise
+    /// only those that need a lease to run are stopped.
     /// </summary>
     private List<Run> RunsToStop()
     {

@@ -1,7 +1,7 @@
 namespace Pryvd.Guard;
 
-/// <summary>Command-line options of the guard.</summary>
-/// <param name="DataDir">Data folder of the guard's daemon.</param>
+/// <summary>Command-line options of the guard process, which supervises the instances on a node.</summary>
+/// <param name="DataDir">The data folder of the daemon that this guard process serves.</param>
 /// <param name="Socket">Socket path, or null for the default in the data folder.</param>
 /// <param name="Detach">Whether to run in a new Unix session and close the standard streams when ready.</param>
 public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
@@ -13,8 +13,8 @@ public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
     public const string DefaultDataDir = "/var/lib/pryvd";
 
     /// <summary>
-    /// Parses a normal guard command line without the CLI's parser, which would use a third of the guard's memory. Returns null
-    /// for any other command line; the CLI then handles it.
+    /// Parses a normal command line for the guard process. The CLI's parser is avoided, because it would account for a third of
+    /// that process's memory. Returns null for any other command line, which the CLI then handles.
     /// </summary>
     public static GuardOptions? Read(IReadOnlyList<string> arguments)
     {

@@ -10,18 +10,20 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Guard;
 
-/// <summary>The guard's composition root; see DESIGN.md beside this file.</summary>
+/// <summary>
+/// The composition root of the guard process, which supervises the instances on a node. See DESIGN.md beside this file.
+/// </summary>
 [SupportedOSPlatform("linux")]
 public static class GuardProcess
 {
-    /// <summary>The text that a guard running in the background prints when it is ready.</summary>
+    /// <summary>The text that a guard process started in the background prints when it is ready.</summary>
     public const string Ready = "ready";
 
     private const int LockTimeoutMs = 2_000;
     private const int LockRetryIntervalMs = 20;
     private const uint FileModeMask = 0b000_010_010;
 
-    /// <summary>Runs the guard until it is told to stop, and returns the exit code.</summary>
+    /// <summary>Runs the guard process until it is told to stop, and returns the exit code.</summary>
     public static int Run(GuardOptions options)
     {
         try
@@ -90,8 +92,9 @@ public static class GuardProcess
         {
             CancelAll(commands, containerCommands, holds, null);
 
-            // Kill any remaining processes that have a lease. This is needed only if the guard failed, for example because it
-            // could not restart the helper shell that kills them when the guard dies.
+            // Kill any remaining processes that have a lease, because nothing enforces leases after the guard process exits. Such
+            // processes remain only after a failure, for example if the helper shell that normally kills them could not be
+            // restarted.
             runs.KillLeased();
         }
 
@@ -99,8 +102,8 @@ public static class GuardProcess
     }
 
     /// <summary>
-    /// Logs an unhandled exception and returns whether the guard can continue. Normally only the failed thread ends. If the
-    /// thread that enforces leases fails, the guard must exit.
+    /// Logs an unhandled exception and returns whether the guard process can continue. Normally only the failed thread ends. If
+    /// the thread that enforces leases fails, the whole process must exit.
     /// </summary>
     private static bool CanSurvive(GuardLog log, Exception failure)
     {
@@ -123,8 +126,8 @@ public static class GuardProcess
         containerCommands.CancelAll(caller);
     }
 
-    // Acquires the guard's lock file, retrying briefly. An exiting guard closes its connections before releasing the lock, so the
-    // daemon may start the next guard while the lock is still held.
+    // Acquires the lock file of the guard process, retrying briefly. An exiting guard process closes its connections before it
+    // releases the lock, so the daemon may start a new one while the lock is still held.
     private static LockFile AcquireLock(GuardFolder folder)
     {
         var deadline = BootClock.NowMs() + LockTimeoutMs;

@@ -2,7 +2,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>A queue of actions that other threads pass to the guard's main thread.</summary>
+/// <summary>A queue of actions that other threads pass to the main thread of the guard process.</summary>
 internal sealed class Inbox : IDisposable
 {
     private readonly Lock _gate = new();

@@ -3,8 +3,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The two named pipes for the stdout and stderr of an instance's process. The process also holds the pipes open for reading. If
-/// the guard dies, the process therefore gets no SIGPIPE, and unread output is preserved for the next guard.
+/// The two named pipes for the stdout and stderr of an instance's process. That process also holds the pipes open for reading. It
+/// therefore gets no SIGPIPE if the guard process, which reads the pipes, dies. Unread output stays in the pipes until the guard
+/// process restarts.
 /// </summary>
 internal sealed class OutputPipes : IDisposable
 {
@@ -15,8 +16,8 @@ internal sealed class OutputPipes : IDisposable
     private OutputPipes(string path) => _path = path;
 
     /// <summary>
-    /// The guard's non-blocking descriptors for the pipes. They are also open for writing, so that reads never return end of
-    /// file.
+    /// The non-blocking descriptors from which the guard process reads the pipes. They are also open for writing, so that reads
+    /// never return end of file.
     /// </summary>
     public int Output { get; private set; } = -1;
 
@@ -47,7 +48,9 @@ internal sealed class OutputPipes : IDisposable
         }
     }
 
-    /// <summary>Opens the pipes of a process that a previous guard started. Returns null if the pipes are missing.</summary>
+    /// <summary>
+    /// Opens the output pipes of a process that a previous guard process started. Returns null if the pipes are missing.
+    /// </summary>
     public static OutputPipes? Reopen(string path) =>
         File.Exists(path + ".out") && File.Exists(path + ".err")
             ? new OutputPipes(path)

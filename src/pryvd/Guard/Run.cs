@@ -6,8 +6,8 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// One execution of an instance's program, tracked by the guard. The guard may have started or adopted the process, and the
-/// process may have exited.
+/// One execution of an instance's program, as tracked by the guard process. The program was started either by this guard process
+/// or by a previous one, and may already have exited.
 /// </summary>
 internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
 {
@@ -25,13 +25,13 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// <summary>The output pipes. Null after the program has ended, or if the pipes were lost.</summary>
     public OutputPipes? Pipes { get; set; }
 
-    /// <summary>Whether this guard started the process, and will therefore get its exit code.</summary>
+    /// <summary>Whether the program is a child of this guard process, which therefore receives its exit code.</summary>
     public bool IsChild { get; set; }
 
-    /// <summary>The last stop signal that this guard sent, or 0.</summary>
+    /// <summary>The last stop signal that this guard process sent to the program, or 0.</summary>
     public int SentSignal { get; set; }
 
-    /// <summary>Whether the guard's record of this process has changes that are not yet written to disk.</summary>
+    /// <summary>Whether the record of this process has changes that are not yet written to disk.</summary>
     public bool IsUnsaved { get; set; }
 
     public bool IsAlive => Record.Run.End is null;
@@ -45,7 +45,8 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool HasSettings => Record.KillMode.Length > 0;
 
     /// <summary>
-    /// Whether stopping ends only the main process and leaves its children running. Always false if the instance has a lease.
+    /// Whether a stop ends only the main process and leaves its children running. Always false for an instance that needs a lease
+    /// to run.
     /// </summary>
     public bool LeavesOthers => Record.KillMode is "process" or "none" && !IsLeased;
 
@@ -69,7 +70,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// </summary>
     public long EndedBootMs { get; set; }
 
-    /// <summary>The processes that the guard waits for after the main process has exited.</summary>
+    /// <summary>The instance's other processes that still have to exit after its main process has exited.</summary>
     public IReadOnlyList<ProcessHandle> Remaining { get; private set; } = [];
 
     /// <summary>Descriptors that become readable when one of the monitored processes exits.</summary>

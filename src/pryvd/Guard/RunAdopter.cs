@@ -4,9 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Adopts the processes that a previous guard left behind. Processes with a lease are killed, and the others are monitored again.
-/// A process is recognized by its recorded start time. If the previous guard died before recording that time, an identifying
-/// environment variable is used instead.
+/// Takes over the processes that a previous guard process left running. Processes that need a lease are killed, and the others
+/// are monitored again. A process is recognized by its recorded start time. If that time was not recorded before the crash, an
+/// identifying environment variable is used instead.
 /// </summary>
 internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 {
@@ -104,7 +104,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // Handles a damaged process record by killing all matching processes, because it is unknown whether they had a lease.
+    // Handles a damaged process record by killing all processes that belong to it. They cannot be left running, because it is
+    // unknown whether they need a lease.
     private void AdoptDamaged(RunKey key, RunFile file)
     {
         log.Log($"the record of {key} is damaged: its remaining processes are killed");
@@ -123,8 +124,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // Recovers the pid if the previous guard died after starting a process but before recording it. Searches for the Unix session
-    // leader whose environment contains the variable that identifies this start.
+    // Recovers the pid of a process if the previous guard process died after starting it but before recording its pid. Searches
+    // for the Unix session leader that has the process's identifying environment variable.
     private void FindProcess(RunKey key, GuardRecord record)
     {
         if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsStartingUnit(record))

@@ -6,8 +6,8 @@ namespace Pryvd.Guard;
 internal static class RunEnds
 {
     /// <param name="exit">
-    /// The exit code or signal. Null if unknown, because the process is not the guard's child or its systemd unit no longer
-    /// exists.
+    /// The exit code or signal. Null if unknown, because the process is not a child of the guard process or its systemd unit no
+    /// longer exists.
     /// </param>
     public static GuardEnd Create(
         Run run,

@@ -6,8 +6,9 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The file that stores the guard's record of one process start. The file has a fixed size and is overwritten in place, so a full
-/// disk cannot cause an exit code to be lost. The file is not flushed, because a power failure also ends the processes.
+/// The file in which the guard process stores its record of one started program. The file has a fixed size and is overwritten in
+/// place, so a full disk cannot cause an exit code to be lost. The file is not flushed, because a power failure also ends the
+/// program.
 /// </summary>
 internal sealed class RunFile
 {

@@ -11,7 +11,8 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
 {
     private const int MaxNameLength = 64;
 
-    // Separates the part name in file names. This character cannot occur in component or part names.
+    // The character that precedes the name of an instance's service (part) in file names. It cannot occur in component or service
+    // names.
     private const char PartSeparator = '@';
 
     /// <summary>
@@ -42,7 +43,7 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
     }
 
     /// <summary>
-    /// Whether the key is safe to use as a file name. The check prevents path injection by callers of the guard's socket.
+    /// Whether the key is safe to use as a file name. The check prevents path injection by clients of the guard process.
     /// </summary>
     public bool IsValid => IsName(Component) && Ordinal >= 0 && Run >= 0 && (Part.Length == 0 || IsName(Part));
 

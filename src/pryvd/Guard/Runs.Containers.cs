@@ -28,9 +28,9 @@ internal sealed partial class Runs
     private IEnumerable<Run> Starting =>
         _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
 
-    // The programs whose processes must be killed: systemd units with an expired lease, and starting containers that should no
-    // longer run. Their processes may be outside the main process group. Units that are stopping normally are excluded, because
-    // their own stop settings apply.
+    // The programs whose processes must be searched for and killed, even outside their process group. These are systemd units
+    // with an expired lease, and starting containers that should no longer run. Units that are stopping normally are excluded,
+    // because their own stop settings apply.
     private IEnumerable<Run> Unwanted =>
         _runs.Values.Where(run =>
             run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false })

@@ -2,7 +2,7 @@ using Pryvd.Guard.Isolation;
 
 namespace Pryvd.Guard;
 
-/// <summary>Forwards ports to the programs of isolated clones.</summary>
+/// <summary>Forwards network ports to the programs of component clones that run in isolation.</summary>
 internal sealed partial class Runs
 {
     private readonly Dictionary<RunKey, PortForwarder> _forwarders = [];

@@ -5,7 +5,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Starts an instance's program: validates the request, writes the record, starts the process and sets up monitoring.
+/// Starts an instance's program: validates the request, writes the process record to disk, starts the process and sets up
+/// monitoring.
 /// </summary>
 internal sealed partial class Runs
 {

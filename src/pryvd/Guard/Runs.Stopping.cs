@@ -53,7 +53,9 @@ internal sealed partial class Runs
         }
     }
 
-    /// <summary>Adopts the remaining processes of an instance whose main process exited while no guard was running.</summary>
+    /// <summary>
+    /// Takes over the remaining processes of an instance whose main process exited while the guard process was not running.
+    /// </summary>
     public void AdoptRemaining(Run run)
     {
         run.EndedBootMs = BootClock.NowMs();

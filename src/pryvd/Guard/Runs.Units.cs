@@ -21,7 +21,9 @@ internal sealed partial class Runs
     /// <summary>Sends the answer to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
-    /// <summary>Whether a systemd unit with a lease is currently starting. Such a unit must stop when this guard stops.</summary>
+    /// <summary>
+    /// Whether a systemd unit that needs a lease is currently starting. Such a unit must be stopped when the guard process exits.
+    /// </summary>
     public bool IsStartingLeasedUnit => Starting.Any(run => run is { IsUnit: true, IsLeased: true });
 
     private UnitWatch Watch =>
@@ -165,9 +167,9 @@ internal sealed partial class Runs
         );
 
     /// <summary>
-    /// Stops a unit according to its own settings. If the unit has stop commands, systemd runs them. Otherwise the processes are
-    /// signalled according to KillMode. During a machine shutdown, signals are always used, because systemd would delay the stop
-    /// commands until the guard has exited.
+    /// Stops a systemd unit according to its own settings. If the unit has stop commands, systemd runs them. Otherwise the
+    /// processes are signalled according to KillMode. During a machine shutdown, signals are always used, because systemd would
+    /// delay the stop commands until the guard process has exited.
     /// </summary>
     private void StopBySettings(Run run, int signal) => RunOnThread(run, () =>
         {

@@ -6,8 +6,8 @@ using Pryvd.Guard.Units;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Manages the processes of all instances on this node. Used only by the guard's main thread; lease enforcement and output
-/// copying have their own threads.
+/// Manages the processes of all instances on this node. Used only by the main thread of the guard process. Lease enforcement and
+/// output copying have their own threads.
 /// </summary>
 internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch deathWatch, OutputPump output, GuardLog log)
 {
@@ -55,8 +55,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     public void Stop(RunKey key, int signal, int graceMs)
     {
-        // Ignore the stop request if the process has already exited. The exit then counts as the process's own, even if the
-        // container engine has not reported it yet.
+        // Ignore the stop request if the process has already exited, even if the container engine has not reported the exit yet.
+        // The exit must not be recorded as a requested stop.
         if (Find(key) is not { IsAlive: true, EndedBootMs: 0 } run)
         {
             return;
@@ -117,7 +117,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         fence.SetLease(key, run.Record.Run.LeaseEndBootMs);
     }
 
-    /// <summary>Sets the signal and grace period that the guard uses if it has to stop the program.</summary>
+    /// <summary>Sets the signal and the grace period to use if the guard process has to stop the program.</summary>
     public void SetStopPolicy(RunKey key, int signal, int graceMs)
     {
         if (Find(key) is { IsAlive: true } run)
@@ -147,7 +147,9 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Kills all processes that have a lease, because leases cannot be enforced without the guard.</summary>
+    /// <summary>
+    /// Kills all processes that need a lease to run, because nothing enforces leases once the guard process has exited.
+    /// </summary>
     public void KillLeased()
     {
         foreach (var run in Alive.Where(run => run is { IsLeased: true, Process: not null }))
@@ -156,7 +158,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Adopts a process record that a previous guard left behind.</summary>
+    /// <summary>Starts tracking a program that a previous guard process recorded.</summary>
     public void Adopt(Run run)
     {
         _runs[run.Key] = run;
@@ -181,7 +183,9 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Handles the exit of an instance's main process, or of another process that the guard was waiting for.</summary>
+    /// <summary>
+    /// Handles the exit of an instance's main process, or of another of its processes that outlived the main process.
+    /// </summary>
     public void ProcessEnded(Run run)
     {
         if (run.IsUnit)
@@ -240,7 +244,9 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     public void KillStrays() =>
         _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkerOf(run.Key)), PendingUnitMarkers());
 
-    /// <summary>Writes the process records again whose earlier write failed, for example because the disk was full.</summary>
+    /// <summary>
+    /// Retries writing the process records that could not be saved earlier, for example because the disk was full.
+    /// </summary>
     public void SaveUnsaved()
     {
         foreach (var run in _runs.Values.Where(r => r.IsUnsaved))

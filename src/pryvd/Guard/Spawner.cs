@@ -8,8 +8,8 @@ namespace Pryvd.Guard;
 
 /// <summary>
 /// Starts processes with posix_spawn. An instance is started through prlimit (<see cref="OpenFileLimit"/>), which then executes
-/// the program. setpriv (util-linux) is added if the instance runs as another user. Only the guard's main thread may use this
-/// class, because the working directory is process-wide.
+/// the instance's program. setpriv (util-linux) is added if the instance runs as another user. Only the main thread may use this
+/// class, because it changes the process-wide working directory.
 /// </summary>
 internal static class Spawner
 {
@@ -192,7 +192,8 @@ internal static class Spawner
         );
 
     /// <summary>
-    /// Looks up the Unix account to switch to. Returns null if the name is empty or is the guard's own account.
+    /// Looks up the Unix account to switch to. Returns null if the name is empty or names the account that already runs this
+    /// process.
     /// </summary>
     private static SystemUser? UserOf(string name)
     {

@@ -24,7 +24,8 @@ internal sealed class Strays(GuardLog log)
     /// Kills all processes that have one of the registered or given environment variables, in a single scan of the process table.
     /// </summary>
     /// <param name="starting">
-    /// The identifying environment variables of unwanted programs whose processes may still appear at any time.
+    /// The environment variables that identify programs which should no longer run but are still starting. Their processes may
+    /// appear at any time.
     /// </param>
     /// <param name="lasting">
     /// The identifying environment variables of units that systemd has not stopped yet. Stopping may be slow, so these are

@@ -7,8 +7,8 @@ internal static class SystemdRun
     /// <remarks>
     /// From systemd 258 on, <c>systemd-run --scope</c> expands <c>${NAME}</c> in the arguments by default. The option that
     /// prevents this exists since 254, and older versions reject it. To detect support, this method searches the executable for
-    /// the option's name. It does not run systemd-run to ask for the version, because the guard's main thread must not wait for a
-    /// child process.
+    /// the option's name. It does not run systemd-run to ask for the version, because the main thread must not wait for a child
+    /// process.
     /// </remarks>
     public static string[] LiteralArgumentOptions(string executable)
     {

@@ -8,7 +8,7 @@ namespace Pryvd.Health;
 /// <param name="Passed">The reading of the monotonic clock at which the cluster time was recorded.</param>
 /// <param name="IsAhead">
 /// Whether the cluster time is ahead of the nodes' clocks. If so, the cluster time advances at half speed until the clocks catch
-/// up. It is not simply set back, because command timestamps must not decrease.
+/// up. The cluster time cannot simply be set back, because command timestamps must not decrease.
 /// </param>
 /// <param name="ApartSince">
 /// When the nodes' clocks began to differ from the cluster time by more than <see cref="Leap"/>, or null.
@@ -32,8 +32,8 @@ public sealed record ClusterTime(
     public static readonly TimeSpan LeapConfirmationTime = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// The earliest plausible cluster time. An earlier time, as on a machine that boots without a clock battery, is replaced
-    /// immediately.
+    /// The earliest plausible cluster time. An earlier cluster time, which can come from a machine without a clock battery, is
+    /// corrected immediately.
     /// </summary>
     private static readonly long _firstMs = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
@@ -41,7 +41,7 @@ public sealed record ClusterTime(
 
     /// <summary>Returns the cluster time after comparing it with the nodes' clocks.</summary>
     /// <param name="clocksMs">The current time on the clocks of all nodes, including this one.</param>
-    /// <param name="appliedMs">The time of the last command.</param>
+    /// <param name="appliedMs">The timestamp of the last applied command.</param>
     /// <param name="passed">The current monotonic time.</param>
     public ClusterTime Follow(IEnumerable<long> clocksMs, long appliedMs, TimeSpan passed)
     {

@@ -25,8 +25,9 @@ public sealed record ClusterView
     /// <param name="now">When the report arrived.</param>
     /// <param name="applied">The leader's applied index.</param>
     /// <param name="reportInterval">
-    /// The normal maximum time between two reports of a node. A node is normally expected to have applied the log as it was at
-    /// its previous report. After a longer gap, it is compared with the leader's current index instead.
+    /// The normal maximum time between two reports of a node. It determines how far the node is expected to have applied the log.
+    /// If the node reports within this time, the expected index is the leader's applied index at the previous report. Otherwise
+    /// it is the leader's current applied index.
     /// </param>
     public ClusterView Observe(
         NodeReport report,
@@ -86,9 +87,9 @@ public sealed record ClusterView
     }
 
     /// <summary>
-    /// Whether the node has confirmed that the instance stopped as requested. The node must have applied the log entries with the
-    /// instance's assignment and its latest status. The node's report must also agree with that status, and must not claim a
-    /// lease for the instance.
+    /// Whether the node has confirmed that the instance stopped as requested. Three conditions must hold. The node has applied
+    /// the log up to the instance's latest assignment and status. The node's report agrees with that status. The report does not
+    /// request a lease for the instance.
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted

@@ -9,7 +9,8 @@ public sealed record DiskSpaceTrend
     private const long Mebibyte = 1 << 20;
 
     /// <summary>
-    /// Upper limit for the low-space threshold, because 10 % of a large disk would trigger the warning too early.
+    /// Upper limit for the free space below which a disk counts as filling up. Without this limit, the usual threshold of 10 %
+    /// would trigger the warning too early on a large disk.
     /// </summary>
     private const long MaxFillingThreshold = 10_240 * Mebibyte;
 

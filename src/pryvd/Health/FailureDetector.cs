@@ -52,8 +52,8 @@ public static class FailureDetector
     }
 
     /// <summary>
-    /// Whether the node had caught up with the log when it sent its last report. Entries committed after its previous report are
-    /// not counted, because a node in a busy cluster always lags slightly.
+    /// Whether the node had caught up with the Raft log when it sent its latest report. The node only needs the entries that were
+    /// committed before its previous report, because a node in a busy cluster always lags slightly.
     /// </summary>
     public static bool HasCaughtUp(NodeView node, long applied) => Math.Min(applied, node.Due) - node.Applied < MaxLag;
 
@@ -86,8 +86,8 @@ public static class FailureDetector
         || node is { State: NodeState.Commissioning, Transitions: > 1 };
 
     /// <summary>
-    /// Returns how long the node's report is overdue. If the node announced a planned stop and has not yet reported its restart,
-    /// the grace period is subtracted.
+    /// Returns how long the node's report is overdue. If the node announced a planned stop of its daemon and has not reported
+    /// since restarting, the time allowed for that stop is subtracted.
     /// </summary>
     private static TimeSpan SilenceOf(Node node, ClusterState state, ClusterView view, TimeSpan now) =>
         view.Find(node.Id) is { Stopping: false }

@@ -4,7 +4,7 @@ namespace Pryvd.Health;
 
 /// <summary>
 /// The timeouts that are derived from the dead timeout (the time without reports after which a node is declared dead). All are
-/// measured on monotonic clocks, each of which may drift by <see cref="Drift"/>.
+/// measured on monotonic clocks, and each clock may drift by <see cref="Drift"/>.
 /// </summary>
 public sealed record HealthTiming
 {
@@ -43,7 +43,10 @@ public sealed record HealthTiming
     /// <summary>How often a node reports.</summary>
     public TimeSpan ReportInterval => Configured / 5;
 
-    /// <summary>Duration of a lease, measured on the holder's clock from the moment the holder sent its report.</summary>
+    /// <summary>
+    /// The duration of a lease. The node that holds the lease measures it on its own clock, from the moment it sent the report
+    /// that requested the lease.
+    /// </summary>
     public TimeSpan LeaseTtl => LeaseShareOf(Configured);
 
     /// <summary>The maximum duration of any lease, including leases granted by previous leaders.</summary>
@@ -62,9 +65,9 @@ public sealed record HealthTiming
     private static TimeSpan LeaseShareOf(TimeSpan dead) => 0.8 * dead;
 
     /// <summary>
-    /// Extends a duration by the maximum clock drift, so that the duration has certainly elapsed on a slower clock too. For a
-    /// lease duration, the result equals the time after which a silent node is declared dead. A node is therefore declared dead
-    /// just when its lease has expired.
+    /// Extends a duration by the maximum clock drift, so that the duration has certainly elapsed on a slower clock too. Applied
+    /// to the lease duration, this gives the timeout after which a silent node is declared dead. A node's leases have therefore
+    /// expired by the time it is declared dead.
     /// </summary>
     public static TimeSpan WaitFor(TimeSpan ttl) => ttl * ((1 + Drift) / (1 - Drift));
 }

@@ -12,7 +12,7 @@ public sealed record LeaseTable
 {
     private LeaseTable(TimeSpan ledSince) => LedSince = ledSince;
 
-    /// <summary>When this leader committed its first entry.</summary>
+    /// <summary>When this leader committed the first Raft log entry of its term.</summary>
     public TimeSpan LedSince { get; }
 
     private ImmutableDictionary<InstanceId, Lease> Leases { get; init; } = ImmutableDictionary<InstanceId, Lease>.Empty;
@@ -24,7 +24,8 @@ public sealed record LeaseTable
     public int Count => Leases.Count;
 
     /// <summary>
-    /// Grants a lease for a report that arrived at <paramref name="receivedAt"/>. A grant never shortens a lease.
+    /// Grants a lease that was requested in a node report received at <paramref name="receivedAt"/>. An existing lease is never
+    /// shortened.
     /// </summary>
     public LeaseTable Grant(Claim claim, NodeReport report, TimeSpan receivedAt, TimeSpan ttl)
     {
@@ -40,8 +41,9 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Shortens leases to the remaining time that the node reports after a planned stop. The report must come from the daemon
-    /// process that received the lease, and must have been sent after the last grant arrived.
+    /// Shortens a node's leases to the remaining time that the node reports after a planned stop of its daemon. A report is used
+    /// only if it comes from the daemon process that received the lease, and was sent after that process received the latest
+    /// renewal.
     /// </summary>
     public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
     {
@@ -68,8 +70,8 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Releases the leases that a node no longer claims, after a requested stop or during a machine shutdown. The report must be
-    /// newer than the grant and come from the daemon process that received the lease.
+    /// Releases the leases that a node's report no longer requests, because the instance was stopped or the machine is shutting
+    /// down. A report is used only if it is newer than the lease and comes from the daemon process that received the lease.
     /// </summary>
     public LeaseTable Release(NodeReport report, AssignmentTable assignments)
     {
@@ -112,7 +114,7 @@ public sealed record LeaseTable
 /// <param name="Until">Expiry time on the leader's clock.</param>
 public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
 
-/// <summary>A node's claim that it runs a leased instance, or wants to start it.</summary>
+/// <summary>A node's request for a lease on an instance that the node runs or wants to start.</summary>
 /// <param name="Remaining">
 /// How long the instance can still run under its existing lease, measured from when the report was sent. Null if the node does
 /// not know.

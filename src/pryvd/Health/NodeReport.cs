@@ -27,7 +27,9 @@ public sealed record NodeReport
     /// <summary>Instances whose actual state on the node differs from the state recorded in the cluster.</summary>
     public IReadOnlyList<InstanceId> Differing { get; init; } = [];
 
-    /// <summary>Whether <c>Differing</c> may omit some instances whose actual state differs from the recorded state.</summary>
+    /// <summary>
+    /// Whether the report's list of instances that differ from the recorded cluster state (<c>Differing</c>) may be incomplete.
+    /// </summary>
     public bool IsPartial { get; init; }
 
     public IReadOnlyList<Claim> Claims { get; init; } = [];
@@ -49,7 +51,7 @@ public sealed record NodeReport
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 
-    /// <summary>The standbys stored on the node.</summary>
+    /// <summary>The standby copies of instance data that are stored on the node.</summary>
     public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } =
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 

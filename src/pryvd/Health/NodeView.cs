@@ -61,8 +61,8 @@ public sealed record NodeView
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
     /// <summary>
-    /// The replication positions in the node's previous report. A replica's current position is compared with another replica's
-    /// previous position, so that the result does not depend on which node reported first.
+    /// The replication positions from the node's previous report. To check a replica, its current position is compared with
+    /// another replica's previous position. This makes the result independent of which node reported first.
     /// </summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } =
         ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
@@ -128,8 +128,8 @@ public sealed record NodeView
     }
 
     /// <summary>
-    /// Whether two reports are equivalent, ignoring values that always change. Placement scores count as different only if
-    /// exactly one of them is zero.
+    /// Whether two node reports are equivalent, ignoring values that change in every report. The nodes' scores for placing new
+    /// instances count as different only if one is zero and the other is not.
     /// </summary>
     public bool IsEquivalentTo(NodeView other) =>
         Capacity == other.Capacity

@@ -10,14 +10,14 @@ namespace Pryvd.Health;
 public static class Retirement
 {
     /// <summary>
-    /// The minimum time without reports that this leader must itself observe before it removes a dead node. The cluster time
-    /// alone is not reliable, because the clocks jump forward after all machines of a site were suspended.
+    /// How long this leader must itself have received no report from a dead node before it removes the node. The cluster time
+    /// alone is not a reliable measure, because it jumps forward after all machines of a site were suspended.
     /// </summary>
     private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Returns the setting that controls when the dead node is removed from the cluster. A second setting applies if the node's
-    /// discovery source no longer lists it. In that case, the setting with the shorter time is returned.
+    /// Returns the setting that controls when the dead node is removed from the cluster. If the node's discovery source no longer
+    /// lists the node, two settings apply, and the one with the shorter time is returned.
     /// </summary>
     public static SettingRule PolicyFor(ClusterState state, Node node)
     {
@@ -40,7 +40,7 @@ public static class Retirement
             && (dead > missed ? dead : missed) >= after;
     }
 
-    /// <summary>Returns why the dead node cannot be retired, or null if it can.</summary>
+    /// <summary>Returns the reason why the dead node cannot be removed from the cluster, or null if it can.</summary>
     /// <param name="votes">Whether the node is still a Raft voter because no other node could replace it.</param>
     public static string? Obstacle(ClusterState state, Node node, bool votes)
     {

@@ -142,8 +142,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     }
 
     /// <summary>
-    /// Appends a warning with the number of dropped entries. The warning goes at the end of the buffer, because the entries were
-    /// dropped after the buffer had filled up.
+    /// Appends a warning with the number of dropped log entries. The warning goes at the end of the buffer to keep the log in
+    /// order, because the dropped entries were newer than the buffered ones.
     /// </summary>
     private void AddDroppedNotice()
     {

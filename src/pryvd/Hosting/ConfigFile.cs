@@ -52,7 +52,10 @@ internal sealed class ConfigFile
         return (file._settings, file._errors);
     }
 
-    /// <summary>Whether the file has only comments, as installed by the package. The parser is then skipped.</summary>
+    /// <summary>
+    /// Whether the file contains only comments, like the default file that the package installs. Such a file does not need to be
+    /// parsed.
+    /// </summary>
     private static bool IsEmpty(string text) =>
         text.Length <= MaxLength && text.Split('\n').All(line => line.TrimEnd('\r') is "" or ['#', ..]);
 

@@ -42,8 +42,8 @@ internal sealed class ConfigReloader : IDisposable
     }
 
     /// <summary>
-    /// Returns the node's status for systemd, followed by a note on changes that the last reload could not apply. The note
-    /// persists when the node's role changes.
+    /// Returns the node's status text for systemd, followed by a remark about any configuration changes that the last reload
+    /// could not apply. The remark is kept when the status text changes with the node's role.
     /// </summary>
     public string Status() => _status() + _statusSuffix;
 

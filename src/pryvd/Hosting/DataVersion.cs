@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// The file DATA/version, which records the format of the data folder and the release that last used it. With this file, an older
-/// release can refuse to start before it reads any data, and can say which release to install.
+/// The file DATA/version, which records the format of the data folder and the pryvd release that last used the folder. An older
+/// release reads this file first, so that it can refuse to start and can say which release to install.
 /// </summary>
 internal static class DataVersion
 {

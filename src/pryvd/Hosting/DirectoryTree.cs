@@ -43,7 +43,7 @@ internal static class DirectoryTree
     /// </summary>
     /// <param name="user">The uid.</param>
     /// <param name="group">The gid.</param>
-    /// <param name="copies">Folders of the daemon that may contain hard links to the files.</param>
+    /// <param name="copies">Other folders, managed by the daemon, that may contain hard links to the files.</param>
     /// <exception cref="IOException">Some of the content could not be changed.</exception>
     public static void ChownRecursive(string folder, uint user, uint group, params IEnumerable<string> copies)
     {
@@ -65,7 +65,8 @@ internal static class DirectoryTree
     }
 
     /// <summary>
-    /// Changes the owner of only those files that have the previous owner or group. The folder itself is changed last.
+    /// Changes the owner of only those files that still belong to the given previous owner or group. The folder itself is changed
+    /// last.
     /// </summary>
     /// <exception cref="IOException">Some of the content could not be changed.</exception>
     public static void ChownRecursive(string folder, FileStat previous, uint user, uint group)

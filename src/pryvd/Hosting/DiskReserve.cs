@@ -83,7 +83,8 @@ internal sealed class DiskReserve
             }
             catch (IOException failure) when (TryReleaseFor(failure, tries))
             {
-                // Retry the write. Reserved disk space was just released, although another writer may use it first.
+                // Retry the write, because reserved disk space was just freed. The retry may still fail if another writer takes
+                // that space first.
             }
         }
     }

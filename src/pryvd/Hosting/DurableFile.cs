@@ -6,7 +6,7 @@ namespace Pryvd.Hosting;
 /// <summary>
 /// Atomic, durable file operations: after a power failure, a file is either complete or absent. Flushing goes through libc,
 /// because .NET's own flush reports success when fsync fails (see invariant 3 in docs/promises.md). Never use this class on an
-/// open database, because closing any descriptor of the file drops SQLite's locks on it.
+/// open SQLite database, because closing any descriptor of a file releases SQLite's locks on that file.
 /// </summary>
 public static class DurableFile
 {
@@ -87,7 +87,10 @@ public static class DurableFile
         Flush(handle, path);
     }
 
-    /// <summary>Returns false if the write should be retried because reserved disk space was just released.</summary>
+    /// <summary>
+    /// Tries to write a new file. Returns false if the disk was full and reserved space has been freed, in which case the caller
+    /// should retry.
+    /// </summary>
     private static bool TryWriteNew(string path, ReadOnlySpan<byte> content, UnixFileMode mode, int tries)
     {
         try

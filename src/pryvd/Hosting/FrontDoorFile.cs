@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The component file for HTTPS that is built into the program: examples/https/https.yaml.</summary>
+/// <summary>The built-in component file that provides HTTPS. Its source is examples/https/https.yaml.</summary>
 internal static class FrontDoorFile
 {
     public const string Name = "https.yaml";
@@ -24,7 +24,7 @@ internal static class FrontDoorFile
         return reader.ReadToEnd().ReplaceLineEndings("\n");
     }
 
-    /// <param name="specs">The JSON of the specs, in the order of <see cref="Components"/>.</param>
+    /// <param name="specs">The component specs as JSON, in the order of <see cref="Components"/>.</param>
     public static string Fingerprint(IEnumerable<string> specs) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', specs))));
 }

@@ -13,8 +13,8 @@ internal sealed class IdleGarbageCollector : IDisposable
     public const long MaxIdleBytes = 4 << 20;
 
     /// <summary>
-    /// The minimum number of bytes allocated between two forced collections. A collection pauses all threads for about 0.1 s when
-    /// the cluster state is large.
+    /// The minimum number of bytes that must be allocated between two forced garbage collections. Collections must be rare,
+    /// because each pauses all threads for about 0.1 s when the cluster state is large.
     /// </summary>
     public const long MinBusyBytes = 32 << 20;
 
@@ -27,7 +27,10 @@ internal sealed class IdleGarbageCollector : IDisposable
     private long _lastAllocated;
     private int _checks = MinChecksBetweenCollections;
 
-    /// <summary>Bytes allocated while busy. The daemon's startup counts as busy.</summary>
+    /// <summary>
+    /// The number of bytes allocated while the daemon was busy. The initial value makes the daemon's startup count as a busy
+    /// period.
+    /// </summary>
     private long _busyBytes = MinBusyBytes;
 
     public static IdleGarbageCollector Start()

@@ -6,8 +6,9 @@ using System.Text;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// A file lock (flock), which the kernel releases when its process exits for any reason. The file contains the owner's pid for
-/// operators. The file is never deleted, because two processes could then lock different files with the same name.
+/// A file lock (flock), which the kernel releases when the owning process exits for any reason. The file contains the owner's
+/// pid, as information for operators. The file is never deleted, because two processes could then lock different files with the
+/// same name.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class LockFile : IDisposable

@@ -3,7 +3,10 @@ using System.Net;
 
 namespace Pryvd.Hosting;
 
-/// <summary>Validates the optional listeners and exporters besides the peer port. All are off by default.</summary>
+/// <summary>
+/// Validates the settings of the optional listeners and metrics exporters, all of which are off by default. The peer port is
+/// validated elsewhere.
+/// </summary>
 internal sealed partial class OptionsValidator
 {
     /// <summary>

@@ -32,7 +32,9 @@ internal static class RestartOnlySettings
 
     public static IEnumerable<string> Keys => Settings.Select(setting => setting.Key);
 
-    /// <summary>Returns the keys of the settings that differ.</summary>
+    /// <summary>
+    /// Returns the keys of the settings whose new value differs from the value that the daemon is running with.
+    /// </summary>
     public static IReadOnlyList<string> Changed(DaemonOptions running, DaemonOptions read) =>
         [.. Settings.Where(setting => setting.Value(running) != setting.Value(read)).Select(setting => setting.Key)];
 }

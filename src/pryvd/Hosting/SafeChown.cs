@@ -20,14 +20,16 @@ internal sealed class SafeChown
     private readonly HashSet<ulong> _inside = [];
 
     /// <param name="folder">The folder whose files change owner.</param>
-    /// <param name="copies">Folders of the daemon that may contain hard links to those files.</param>
+    /// <param name="copies">
+    /// Other folders, managed by the daemon, that may contain hard links to the files whose owner changes.
+    /// </param>
     public SafeChown(string folder, params IEnumerable<string> copies)
     {
         _folder = folder;
         var names = new Dictionary<ulong, (uint Found, uint All)>();
 
-        // Count each file's hard links, and scan the target folder last. The other folders that hold links to its files may be
-        // deleted during the scan.
+        // Count the hard links of each file in the daemon's other folders and in the target folder. Scan the target folder last,
+        // because the other folders may be deleted during the scan.
         foreach (
             var line in copies
                 .Append(folder)
@@ -45,7 +47,8 @@ internal sealed class SafeChown
     }
 
     /// <summary>
-    /// Whether any file has hard links outside the folder. Such files are shared with others and are left unchanged.
+    /// Whether any file has hard links outside the folder. The owner of such a file is not changed, because the file may belong
+    /// to another user.
     /// </summary>
     public bool HasOutsideLinks { get; }
 

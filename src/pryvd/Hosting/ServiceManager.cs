@@ -76,8 +76,8 @@ public sealed class ServiceManager
         string.Create(CultureInfo.InvariantCulture, $"EXTEND_TIMEOUT_USEC={(long)time.TotalMicroseconds}");
 
     /// <summary>
-    /// Returns half of the watchdog timeout, so that one late ping does no harm. Null if the watchdog is meant for another
-    /// process.
+    /// Returns the interval between watchdog pings. It is half of systemd's watchdog timeout, so that one late ping does no harm.
+    /// Null if the watchdog is meant for another process.
     /// </summary>
     internal static TimeSpan? IntervalOf(string? microseconds, string? pid, int ownPid)
     {

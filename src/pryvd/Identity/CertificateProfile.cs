@@ -13,8 +13,8 @@ internal static class CertificateProfile
     private const string EcPublicKey = "1.2.840.10045.2.1";
 
     // OID of a private extension that embeds the CA certificate in every node certificate. A joining node knows only the CA's
-    // fingerprint, and needs the CA certificate to verify the signature. The TLS handshake does not deliver it, because .NET
-    // omits a self-signed root. OIDs under 2.25 are derived from a UUID and need no registration.
+    // fingerprint, and needs the CA certificate to verify the signature. The TLS handshake does not deliver the CA certificate,
+    // because .NET omits self-signed roots. OIDs under 2.25 are derived from a UUID and need no registration.
     private const string CarriedAuthority = "2.25.247413640178713098114236874226530942573";
 
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);

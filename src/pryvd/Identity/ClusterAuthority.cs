@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The cluster's own certificate authority: a P-256 key and its self-signed certificate. Only voters hold the key. The authority
-/// sets all names in the certificates that it issues; only the public key is taken from a request.
+/// The cluster's own certificate authority: a P-256 key and its self-signed certificate. Only Raft voters store the key. The
+/// authority sets all names in the certificates that it issues; only the public key is taken from a request.
 /// </summary>
 public sealed class ClusterAuthority : IDisposable
 {
@@ -35,7 +35,7 @@ public sealed class ClusterAuthority : IDisposable
 
     public AuthorityFingerprint Fingerprint => AuthorityFingerprint.From(Certificate);
 
-    /// <summary>Creates the authority of a new cluster.</summary>
+    /// <summary>Creates the certificate authority of a new cluster.</summary>
     /// <exception cref="ArgumentException">The name is empty or longer than 50 characters, or the id is invalid.</exception>
     public static ClusterAuthority Create(string clusterName, string clusterId, DateTimeOffset now)
     {
@@ -50,8 +50,8 @@ public sealed class ClusterAuthority : IDisposable
         return new ClusterAuthority(key, SelfSign(key, clusterName, clusterId, now), clusterId);
     }
 
-    /// <summary>Loads the authority from its certificate and its stored private key (PKCS#8).</summary>
-    /// <exception cref="IdentityException">The certificate is not an authority's, or the key does not match it.</exception>
+    /// <summary>Loads the certificate authority from its certificate and its stored private key (PKCS#8).</summary>
+    /// <exception cref="IdentityException">The certificate is not a CA certificate, or the key does not match it.</exception>
     public static ClusterAuthority Load(byte[] certificateDer, ReadOnlySpan<byte> privateKey)
     {
         var certificate = LoadCertificate(certificateDer);
@@ -66,8 +66,8 @@ public sealed class ClusterAuthority : IDisposable
         return new ClusterAuthority(key, certificate, ClusterIdOf(certificate));
     }
 
-    /// <summary>Returns the cluster id from an authority's certificate.</summary>
-    /// <exception cref="IdentityException">The certificate is not that of a pryvd authority.</exception>
+    /// <summary>Returns the cluster id from the cluster's CA certificate.</summary>
+    /// <exception cref="IdentityException">The certificate is not the CA certificate of a pryvd cluster.</exception>
     public static string ClusterIdOf(X509Certificate2 certificate) =>
         CertificateProfile.Uris(certificate) is [var uri] && CertifiedName.ParseAuthority(uri) is { } clusterId
             ? clusterId
@@ -131,8 +131,8 @@ public sealed class ClusterAuthority : IDisposable
         var request = new CertificateRequest(subject.Build(), publicKey, HashAlgorithmName.SHA256);
         CertificateProfile.AddForNode(request, name, Certificate);
 
-        // The node certificate is deliberately not limited to the validity period of the CA certificate. The CA's dates are
-        // permanently wrong if the cluster was created while the clock was wrong.
+        // The node certificate may deliberately be valid outside the CA certificate's validity period. That period cannot be
+        // trusted, because it stays wrong forever if the cluster was created while the clock was wrong.
         return request.Create(
             Certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(_key),
@@ -160,9 +160,11 @@ public sealed class ClusterAuthority : IDisposable
     }
 }
 
-/// <summary>A node certificate as issued by the authority.</summary>
+/// <summary>A node certificate as issued by the cluster's certificate authority.</summary>
 /// <param name="Der">The DER-encoded certificate.</param>
 /// <param name="Serial">The certificate's serial number in lower-case hexadecimal, as used for revocation.</param>
 /// <param name="KeyHash">SHA-256 of the certified public key.</param>
-/// <param name="NotAfter">After this time, the certificate can only be used to request a new one.</param>
+/// <param name="NotAfter">
+/// The certificate's expiry time. After this time, the certificate can only be used to request a new one.
+/// </param>
 public sealed record IssuedCertificate(byte[] Der, string Serial, byte[] KeyHash, DateTimeOffset NotAfter);

@@ -14,8 +14,9 @@ public sealed class ClusterKeyStore(string path)
     public bool Exists => File.Exists(_sealingPath);
 
     /// <summary>Stores the keys after verifying that they belong to this cluster.</summary>
-    /// <exception cref="IdentityException">The authority's key does not match the certificate, or the sealing key is
-    /// malformed.</exception>
+    /// <exception cref="IdentityException">
+    /// The CA key does not match the CA certificate, or the key for encrypting secrets is malformed.
+    /// </exception>
     public void Store(ClusterKeys keys, byte[] authorityCertificate)
     {
         using var authority = ClusterAuthority.Load(authorityCertificate, keys.AuthorityKey);

@@ -33,7 +33,9 @@ public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         }
     }
 
-    /// <exception cref="SealException">The data was modified, or wrapped for another recovery key or cluster.</exception>
+    /// <exception cref="SealException">
+    /// The encrypted keys were modified, or were encrypted for another recovery key or cluster.
+    /// </exception>
     public static ClusterKeys Unwrap(RecoveryKey recoveryKey, ReadOnlySpan<byte> wrapped, string clusterId)
     {
         var plain = recoveryKey.Open(wrapped, SealContext.ForClusterKeys(clusterId));
@@ -55,7 +57,10 @@ public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         }
     }
 
-    /// <summary>Builds the message in which a voter sends the keys to a new voter, over peer TLS.</summary>
+    /// <summary>
+    /// Builds the message in which a Raft voter sends the cluster keys to a new voter. The message is sent over the TLS
+    /// connection between the nodes.
+    /// </summary>
     public TakeCustodyRequest ToMessage() =>
         new() { AuthorityKey = ByteString.CopyFrom(authorityKey), SealingKey = ByteString.CopyFrom(sealingKey) };
 

@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Encrypts secrets with the cluster's sealing key before they are written to the Raft log. Format: version ‖ kind ‖ key id (8) ‖
-/// salt (24) ‖ ciphertext ‖ tag. Each ciphertext is bound to the variable's scope and key.
+/// Encrypts secrets with the cluster's encryption key (sealing key) before they are written to the Raft log. The result consists
+/// of a version, a kind, an 8-byte key id, a 24-byte salt, the ciphertext and an authentication tag. Each ciphertext can be
+/// decrypted only for the variable scope and key that it was encrypted for.
 /// </summary>
 public sealed class ClusterSealer : IDisposable
 {

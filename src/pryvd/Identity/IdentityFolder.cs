@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The folder identity/, with this node's keys, certificates and names. Files are replaced atomically and in a fixed order. After
-/// a crash the node has therefore either joined completely, or repeats the join with the same key.
+/// The folder identity/, which contains this node's keys, certificates and names. Files are replaced atomically and in a fixed
+/// order. After a crash during a join, the node has therefore either joined completely, or repeats the join with the same key.
 /// </summary>
 public sealed class IdentityFolder(string path)
 {
@@ -106,7 +106,8 @@ public sealed class IdentityFolder(string path)
             return key;
         }
 
-        // The daemon crashed after writing the certificate and before renaming its key.
+        // Check whether the certificate matches the pending key file. This happens if the daemon crashed after writing a new
+        // certificate and before moving its key into place.
         if (File.Exists(NextKeyPath) && Matching(NextKeyPath, certificate) is { } next)
         {
             ActivateNextKey();

@@ -6,8 +6,9 @@ using System.Text;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// A token that lets one node join: pryvd1.ID.SECRET.FINGERPRINT.CHECK. The fingerprint lets the node verify the cluster before
-/// it reveals the secret. The checksum distinguishes a typo from a wrong token. <see cref="ToString"/> hides the secret.
+/// A token that lets one node join the cluster. Its format is pryvd1.ID.SECRET.FINGERPRINT.CHECK. The CA fingerprint lets the
+/// node verify the cluster before it reveals the secret. The checksum distinguishes a typo from a wrong token.
+/// <see cref="ToString"/> hides the secret.
 /// </summary>
 public sealed class JoinToken
 {
@@ -46,7 +47,10 @@ public sealed class JoinToken
             authority
         );
 
-    /// <summary>Derives the token from a request id, so that any voter that answers a retry produces the same token.</summary>
+    /// <summary>
+    /// Derives the join token from the id of the request that creates it. A retried request therefore gets the same token,
+    /// whichever node answers it.
+    /// </summary>
     /// <param name="clusterKey">
     /// The cluster's secret encryption key. Without this key, the request id reveals nothing about the token.
     /// </param>
@@ -86,7 +90,9 @@ public sealed class JoinToken
         return $"{body}.{ChecksumOf(body)}";
     }
 
-    /// <summary>The hash that the cluster stores instead of the secret. It is bound to the token's id.</summary>
+    /// <summary>
+    /// Returns the hash that the cluster stores instead of the token's secret. The token's id is part of the hashed data.
+    /// </summary>
     public byte[] Hash() => SHA256.HashData(Encoding.ASCII.GetBytes($"pryvd join token v1\0{Id}\0{_secret}"));
 
     /// <summary>Compares the token with a stored hash in constant time.</summary>

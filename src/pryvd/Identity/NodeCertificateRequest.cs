@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>A certificate signing request (PKCS#10), created by a node and read by the authority.</summary>
+/// <summary>A certificate signing request (PKCS#10), created by a node and read by the cluster's certificate authority.</summary>
 public sealed class NodeCertificateRequest
 {
     // Size limit for a certificate request. A P-256 request is about 200 bytes.
@@ -14,11 +14,15 @@ public sealed class NodeCertificateRequest
     public PublicKey PublicKey { get; }
 
     /// <summary>
-    /// SHA-256 of the public key (SubjectPublicKeyInfo). A join token is bound to this hash when it is first used.
+    /// The SHA-256 hash of the public key (SubjectPublicKeyInfo). When a join token is first used, the cluster records this hash,
+    /// so that the token is tied to this key.
     /// </summary>
     public byte[] KeyHash => SHA256.HashData(PublicKey.ExportSubjectPublicKeyInfo());
 
-    /// <summary>Creates a request that only proves possession of the key. The authority assigns the names.</summary>
+    /// <summary>
+    /// Creates a certificate request that only proves possession of the key. The certificate authority chooses the names in the
+    /// certificate.
+    /// </summary>
     public static byte[] Create(ECDsa key) =>
         new CertificateRequest("CN=pryvd node", key, HashAlgorithmName.SHA256).CreateSigningRequest();
 

@@ -6,7 +6,7 @@ namespace Pryvd.Identity;
 /// <summary>This node's identity, loaded from its identity folder and verified.</summary>
 /// <param name="Cluster">The names and ids of this node and its cluster.</param>
 /// <param name="Certificate">The node's certificate with its private key, for TLS.</param>
-/// <param name="Authority">The cluster authority's certificate, without a private key.</param>
+/// <param name="Authority">The cluster's CA certificate, without a private key.</param>
 /// <param name="SealingKey">The node's private key, which decrypts the secrets that the cluster encrypts for this node.</param>
 public sealed record NodeIdentity(
     ClusterFile Cluster,

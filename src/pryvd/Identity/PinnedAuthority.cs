@@ -4,9 +4,10 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Verifies the server for a joining node, which has only a token. The server's certificate embeds the CA certificate, whose
-/// fingerprint must match the token. Normal peer validation follows. The certificate must also be unexpired, because a joining
-/// node has no revocation list. Without that check, a removed node could pose as the cluster and steal tokens forever.
+/// Verifies the server that a joining node connects to, using only the join token. The server's certificate embeds the CA
+/// certificate, whose fingerprint must match the one in the token. Normal peer validation follows. The server's certificate must
+/// also be unexpired, because a joining node has no revocation list. Without that check, a removed node could pose as the cluster
+/// and steal tokens forever.
 /// </summary>
 public static class PinnedAuthority
 {

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The operator's recovery key. It is generated and written once by init, then stored offline. Together with any copy of the
-/// state, it recovers the cluster keys when all voters are lost.
+/// The operator's recovery key. 'pryvd init' generates and writes it once, and the operator stores it offline. If all Raft voters
+/// are lost, this key can decrypt the cluster's keys from any copy of the cluster state.
 /// </summary>
 public sealed class RecoveryKey : IDisposable
 {

@@ -17,9 +17,9 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Handles joins, rejoins and certificate renewals on the leader. It first commits the command that registers the node, then
-/// changes the Raft membership. After a crash between the two steps, the node's retry or <see cref="LeaderDuties"/> repairs the
-/// state.
+/// Handles joins, rejoins and certificate renewals on the leader. A node is admitted in two steps: the command that registers it
+/// is committed, then the Raft membership is changed. If the leader crashes between the steps, the node's retry or
+/// <see cref="LeaderDuties"/> repairs the state.
 /// </summary>
 internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLoop leaderLoop)
 {
@@ -156,7 +156,10 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         return new RenewReply { Certificate = ByteString.CopyFrom(issued.Der) };
     }
 
-    /// <summary>Assigns the node a new Raft member id and returns it. Returns an empty string for an observer.</summary>
+    /// <summary>
+    /// Assigns a new Raft member id to a rejoining node and returns the id. Returns an empty string for an observer, which is not
+    /// a Raft member.
+    /// </summary>
     private async Task<string> ReadmitAsync(
         MemberSession session,
         Node node,
@@ -198,8 +201,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// For each instance on the given node, returns the time of its standby snapshot. Standbys that have not been reported are
-    /// omitted.
+    /// For each instance on the given node, returns the time at which its standby copy was taken. Instances whose standby copy no
+    /// node has reported are omitted.
     /// </summary>
     private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) =>
         (
@@ -211,8 +214,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         ).ToDictionary(item => $"{item.Instance}", item => item.SnapshotTimeMs);
 
     /// <summary>
-    /// Whether the node has the manager role. Tags that the cluster has stored for the node's name take precedence over tags that
-    /// the node reports.
+    /// Whether the node has the manager role. Roles are expressed as tags. Tags that the cluster has stored for the node's name
+    /// take precedence over tags that the node reports.
     /// </summary>
     private static bool IsManager(ClusterState state, NodeRecord record) =>
         Duties.Has(
@@ -222,8 +225,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         );
 
     /// <summary>
-    /// Whether a joining node becomes a Raft member. Observers never do, and voters and witnesses always do. Other nodes become
-    /// members while there is a free slot.
+    /// Whether a joining node becomes a Raft member. A node configured as an observer never does, and a node configured as a
+    /// voter or witness always does. Any other node becomes a member if the limit on members has not been reached.
     /// </summary>
     private static bool IsMember(MemberSession session, ClusterState state, NodeRole role, string node) =>
         role switch
@@ -262,7 +265,10 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         }
     }
 
-    /// <summary>Removes the old membership of a node that rejoins as an observer.</summary>
+    /// <summary>
+    /// Removes a rejoining node's old entries from the Raft configuration when the node comes back as an observer (a node outside
+    /// the Raft group).
+    /// </summary>
     private async Task RemovePreviousMembersAsync(MemberSession session, string node)
     {
         foreach (var previous in session.Configuration.Members.Values.Where(m => m.Node == node))

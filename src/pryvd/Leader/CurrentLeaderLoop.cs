@@ -30,7 +30,8 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
 
     /// <summary>
-    /// A function that returns the placement score reported by a node. Null until this leader has a view of the cluster.
+    /// A function that returns a node's reported score, which rates how suitable the node is for new instances. Null until this
+    /// leader has a view of the cluster.
     /// </summary>
     public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
 
@@ -57,7 +58,10 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         return runner.RunAsync();
     }
 
-    /// <summary>Returns the index that an observer must have applied before it answers a linearizable read.</summary>
+    /// <summary>
+    /// Returns the log index that an observer (a node outside the Raft group) must have applied before it answers a linearizable
+    /// read.
+    /// </summary>
     private async Task<ReadIndexReply> ReadIndexAsync() =>
         await host.RequireSession().ReadIndexAsync() is { } index
             ? new ReadIndexReply { Index = index.Value }
@@ -73,7 +77,8 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         var session = host.RequireSession();
         if (!IsOwnReport(session, report, actor))
         {
-            // Wait until this leader has applied all committed entries. The previous leader may have just admitted the node.
+            // Wait until this leader has applied all committed entries. The previous leader may have just admitted the calling
+            // node, which would otherwise be unknown here.
             _ = await session.ReadIndexAsync().WaitAsync(cancel) ?? throw new NotLeaderException();
             if (!IsOwnReport(session, report, actor))
             {
@@ -105,8 +110,8 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name == actor.Node;
 
     /// <summary>
-    /// The planner input, built from the leader loop's latest node reports and the current cluster state. Used to answer calls to
-    /// the leader.
+    /// The planner's input, built from the latest node reports and the current cluster state. Used to answer requests that only
+    /// the leader can handle.
     /// </summary>
     /// <exception cref="NotLeaderException">The leader has no view of the cluster yet.</exception>
     public PlanInput InputNow =>

@@ -12,8 +12,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Polls the discovery sources for machines and records changes. Machines that match a commissioning rule are commissioned
-/// automatically. A slow discovery source does not delay other tasks.
+/// Polls the discovery sources for machines and records changes. Machines that match a commissioning rule are approved for the
+/// cluster (commissioned) automatically. A slow discovery source does not delay other tasks.
 /// </summary>
 internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
 {
@@ -106,7 +106,10 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
         }
     }
 
-    /// <summary>Returns the discovered machines that match a commissioning rule and are not commissioned yet.</summary>
+    /// <summary>
+    /// Returns the discovered machines that are not yet approved for the cluster (commissioned) but match a rule for automatic
+    /// approval.
+    /// </summary>
     private IEnumerable<(Machine Machine, CommissionRule Rule)> MatchingRules(SourceSetting source, MachineSource found) =>
         from machine in found.Machines.Values
         where !machine.IsMissing && !session.Store.Read().State.Commissioned.ContainsKey(machine.Name)

@@ -21,7 +21,7 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Initial delay before checking a host name again whose DNS record does not point to the cluster's proxies. The delay
+    /// The initial delay before a host name is checked again if its DNS record does not point to the cluster's proxies. The delay
     /// doubles with each retry.
     /// </summary>
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(20);

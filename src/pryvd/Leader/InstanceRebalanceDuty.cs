@@ -15,8 +15,10 @@ namespace Pryvd.Leader;
 /// Moves instances off nodes that are short of resources, one at a time and within the configured hourly limit.
 /// </summary>
 /// <param name="input">The planner's view of the cluster, or null if not available yet.</param>
-/// <param name="pressureDuration">How long a node must be short of resources before a move. The wait restarts after each move,
-/// because the node's score changes slowly.</param>
+/// <param name="pressureDuration">
+/// How long a node must be short of resources before an instance is moved off it. The wait restarts after each move, because the
+/// node's reported load changes slowly.
+/// </param>
 internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInput?> input, TimeSpan pressureDuration)
 {
     /// <summary>Minimum time between checks, because finding a destination scans all nodes.</summary>

@@ -17,8 +17,9 @@ internal sealed class KeyHolders(MemberId self)
     public ImmutableHashSet<MemberId> Known { get; private set; } = [];
 
     /// <summary>
-    /// Removes members that are no longer voters, because such members delete their keys. In a new Raft term all other members
-    /// are removed, because another leader may have changed the voters in between.
+    /// Stops counting members that are no longer voters as holders of the cluster keys, because such members delete their keys.
+    /// When the Raft term changes, all other members are forgotten too, because another leader may have changed the voters in
+    /// between.
     /// </summary>
     /// <param name="term">The leader's current term.</param>
     public void Update(Term term, Configuration configuration)

@@ -18,9 +18,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's periodic housekeeping. It proposes a new cluster's first command, and starts a new epoch after a recovery. It
-/// also sends the cluster keys to future voters, marks nodes ready, expires unfinished joins and updates the cluster version.
-/// Each task reads the current state.
+/// The leader's periodic housekeeping tasks. The leader proposes the first command of a new cluster, and starts a new epoch after
+/// a cluster recovery. It also sends the cluster keys to future voters, marks nodes as ready, expires unfinished joins and
+/// updates the cluster version. Each task decides what to do from the current cluster state.
 /// </summary>
 internal sealed class LeaderDuties(
     NodeHost host,
@@ -34,8 +34,8 @@ internal sealed class LeaderDuties(
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// The interval between housekeeping passes when nothing is pending and no log entry was applied. Scheduled tasks tolerate
-    /// this delay.
+    /// The interval between runs of the housekeeping tasks while nothing is pending and no log entry is applied. It is short
+    /// enough for tasks that are due at a scheduled time.
     /// </summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
@@ -58,7 +58,7 @@ internal sealed class LeaderDuties(
     private readonly KeyHolders _keys = new(session.LogIdentity.Member);
     private AutopilotPolicy? _policy;
 
-    /// <summary>Runs until the session ends.</summary>
+    /// <summary>Runs the leader's housekeeping tasks until this node stops running as a Raft member.</summary>
     public async Task RunAsync()
     {
         var ended = session.Runner.Ended;
@@ -163,7 +163,9 @@ internal sealed class LeaderDuties(
         }
     }
 
-    /// <summary>Runs one housekeeping task. A failed task does not block the others and is retried in the next pass.</summary>
+    /// <summary>
+    /// Runs one housekeeping task. A failed task does not block the others, and is retried the next time the tasks run.
+    /// </summary>
     private async Task TryAsync(string duty, Func<Task> action)
     {
         try
@@ -197,8 +199,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// After a cluster recovery or restore, the Raft log is in a newer epoch than the cluster state. This method updates the
-    /// epoch in the state and records this node's new Raft member id.
+    /// Brings the cluster state up to date after a cluster recovery or restore. Each recovery increases a counter (the epoch) in
+    /// the Raft log. This method copies the new epoch into the cluster state and records this node's new Raft member id.
     /// </summary>
     private async Task BeginEpochAsync(ClusterState state, ClusterInfo cluster)
     {
@@ -226,8 +228,8 @@ internal sealed class LeaderDuties(
 
     /// <summary>
     /// Sends the cluster keys to Raft members, which need the keys before they may vote. Voters always receive the keys. Learners
-    /// receive them only while a voter is missing, unresponsive or about to be replaced. Failed sends are retried in the next
-    /// pass.
+    /// receive them only while a voter is missing, unresponsive or about to be replaced. Failed sends are retried on the next
+    /// call.
     /// </summary>
     private async Task SendKeysAsync(ClusterState state)
     {
@@ -373,8 +375,8 @@ internal sealed class LeaderDuties(
     /// </summary>
     private async Task RemoveDepartedMembersAsync()
     {
-        // Read the Raft members before the cluster state. A joining node appears in the state before it becomes a member, so in
-        // this order it is never mistaken for a member without a node.
+        // Read the Raft members first and the cluster state second. A joining node is added to the state before it becomes a
+        // member. With this order, its member can therefore never be mistaken for the leftover of a removed node.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
         foreach (
@@ -412,9 +414,9 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Purges deleted components whose retention period has expired, skipping any that were restored in the meantime. If the
-    /// cluster has applied no command for a long time, a command with the current time is written first. That command postpones
-    /// the expiry times, so that downtime does not count towards the retention period.
+    /// Permanently deletes the deleted components whose retention period has expired, unless they were restored in the meantime.
+    /// If the cluster has applied no command for a long time, a command with the current time is written first. That command
+    /// postpones the expiry times, so that downtime does not count towards the retention period.
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {

@@ -2,7 +2,9 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Leader;
 
-/// <summary>An action that the leader loop asks its runner to carry out.</summary>
+/// <summary>
+/// An action that the leader's logic returns for its caller to carry out, because the logic does no I/O itself.
+/// </summary>
 public abstract record LeaderEffect
 {
     private LeaderEffect() { }
@@ -13,7 +15,9 @@ public abstract record LeaderEffect
     public sealed record Confirm(long Round) : LeaderEffect;
 
     /// <summary>Proposes a command. The result arrives as <see cref="LeaderEvent.Answered"/>.</summary>
-    /// <param name="Command">The command and its cause. The runner fills in version, time and actor.</param>
+    /// <param name="Command">
+    /// The command and the reason for it. The code that carries out this action fills in the version, the time and the actor.
+    /// </param>
     public sealed record Propose(long Proposal, CommandEnvelope Command) : LeaderEffect;
 
     public sealed record Reply(long Ticket, AgentReportReply Message) : LeaderEffect;

@@ -33,7 +33,7 @@ public abstract record LeaderEvent
 
     /// <summary>The result of <see cref="LeaderEffect.Propose"/>.</summary>
     /// <param name="Index">Log index at which the command was applied.</param>
-    /// <param name="Message">Why the command or a part of it was rejected, or empty.</param>
+    /// <param name="Message">Why the command, or some of the changes in it, were rejected. Empty if nothing was rejected.</param>
     public sealed record Answered(long Proposal, ProposalOutcome Outcome, LogIndex Index, string Message) : LeaderEvent;
 
     /// <summary>A periodic timer tick.</summary>
@@ -43,7 +43,7 @@ public abstract record LeaderEvent
 /// <summary>The outcome of a proposal.</summary>
 public enum ProposalOutcome
 {
-    /// <summary>The command was applied, although the state machine may have rejected parts of it.</summary>
+    /// <summary>The command was applied, although the state machine may have rejected some of the changes in it.</summary>
     Applied,
 
     /// <summary>The command was not accepted and will never be applied.</summary>

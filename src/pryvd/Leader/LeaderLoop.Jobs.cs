@@ -9,7 +9,9 @@ using Pryvd.Planning;
 
 namespace Pryvd.Leader;
 
-/// <summary>Runs jobs. Each job advances one step at a time, based only on its stored record.</summary>
+/// <summary>
+/// The part of the leader loop that runs jobs. Each job advances one step at a time, based only on its stored record.
+/// </summary>
 public sealed partial class LeaderLoop
 {
     /// <summary>Maps the id of each pending proposal to the id of the job that it changes.</summary>
@@ -61,8 +63,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts the automatic jobs that are due. Switchovers of primaries start first, so that a former primary can be moved as a
-    /// follower without blocking clients.
+    /// Starts the automatic jobs that are due. Jobs that switch the primary role to another replica start first. The former
+    /// primary is then a follower and can be moved without blocking clients.
     /// </summary>
     private void StartAutomaticJobs()
     {
@@ -127,8 +129,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Whether the instance's lease has expired. If not, requests a quorum confirmation, because expiry is checked against the
-    /// time of the last confirmation.
+    /// Whether the instance's lease has expired. Expiry is judged as of the last time that a quorum confirmed this node's
+    /// leadership. If the lease had not expired by then, a new confirmation is requested.
     /// </summary>
     private bool HasLeaseEnded(PlanInput input, Assignment assignment)
     {

@@ -11,7 +11,8 @@ public sealed partial class LeaderLoop
     private const int MaxPendingVerdicts = 256;
 
     /// <summary>
-    /// Limits the size of a command. Each status is at most about 2 KB, so a command stays well below its size limit.
+    /// Maximum number of instance statuses in one command. Each status is at most about 2 KB, so a command stays well below its
+    /// size limit.
     /// </summary>
     private const int MaxStatusesPerCommand = 1_000;
 
@@ -50,14 +51,15 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts the report timeout for nodes that were just added to monitoring, so that they get the full timeout for their first
-    /// report.
+    /// Starts the report timeout for nodes that failure detection has just begun to monitor, so that they get the full timeout
+    /// for their first report.
     /// </summary>
     private void AwaitReports() => _view = _view.Await(FailureDetector.Watched(_state).Select(node => node.Id), _now);
 
     /// <summary>
-    /// Proposes the pending statuses of all nodes, one command at a time. Statuses that arrive meanwhile go into the next
-    /// command. Many simultaneous changes therefore cost few commands, and a single change is not delayed.
+    /// Proposes a command that records the instance statuses which nodes have reported. Only one such command is in flight, and
+    /// statuses that arrive meanwhile go into the next one. Many simultaneous changes therefore need few commands, and a single
+    /// change is not delayed.
     /// </summary>
     private void ProposeStatuses()
     {
@@ -76,7 +78,10 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>Starts tracking every grace period in the state, including those that a previous leader granted.</summary>
+    /// <summary>
+    /// Starts tracking the grace periods that nodes were given for planned daemon stops, including those that a previous leader
+    /// granted.
+    /// </summary>
     private void TrackGraces()
     {
         foreach (var node in _state.Running.Graces.Keys)
@@ -91,7 +96,10 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>Returns how long ago the last lease of a silent node expired at the latest, or zero if it may be valid.</summary>
+    /// <summary>
+    /// Returns the minimum time that has passed since all leases of an unresponsive node expired. Returns zero if a lease may
+    /// still be valid.
+    /// </summary>
     private TimeSpan FencedFor(NodeId node)
     {
         var sinceExpiry = _view.SilenceOf(node, _now) - HealthTiming.WaitFor(Timing.MaxLease);
@@ -100,19 +108,20 @@ public sealed partial class LeaderLoop
             return TimeSpan.Zero;
         }
 
-        // The grace period of a planned stop extends the leases.
+        // A grace period for a planned daemon stop extends the node's leases, so count at most the time since the grace period
+        // ended.
         return _graceEndedAt.TryGetValue(node, out var endedAt) && _now - endedAt < sinceExpiry ? _now - endedAt : sinceExpiry;
     }
 
     /// <summary>
-    /// Whether the node has an active grace period. A grace period that is being revoked does not count, because it must not
-    /// extend any more leases.
+    /// Whether the node has an active grace period for a planned stop of its daemon. A grace period that is being revoked does
+    /// not count, because it must not extend any more leases.
     /// </summary>
     private bool HasGrace(NodeId node) => _state.Running.Graces.ContainsKey(node) && !_graceProposals.ContainsValue(node);
 
     /// <summary>
-    /// Requests a grace period for each node that has announced a planned stop and awaits the reply. The request is repeated,
-    /// because a grace period from an earlier stop may just have been revoked.
+    /// Proposes a grace period for each node that has announced a planned stop of its daemon and is waiting for the reply. The
+    /// proposal is repeated, because a grace period from the node's earlier stop may just have been revoked.
     /// </summary>
     private void RequestGraces()
     {
@@ -130,7 +139,10 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>Revokes a grace period once all leases that it extended have certainly expired.</summary>
+    /// <summary>
+    /// Revokes a node's grace period for a planned daemon stop, once all leases that the grace period extended have certainly
+    /// expired.
+    /// </summary>
     private void EndGraces()
     {
         foreach (var (node, (since, applied)) in _graces)
@@ -145,8 +157,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Records when this leader learned that the dead timeout was lowered. Leases granted under the previous, longer timeout are
-    /// assumed to start at this time.
+    /// Records when this leader learned that the timeout for declaring a node dead was lowered. To be safe, the leader assumes
+    /// that leases based on the previous, longer timeout were granted as late as this time.
     /// </summary>
     private void TrackPreviousDeadTimeout()
     {
@@ -184,9 +196,9 @@ public sealed partial class LeaderLoop
         || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
 
     /// <summary>
-    /// Returns true if the node has restarted after a planned stop and no longer needs its grace period. This has three
-    /// conditions. The node has applied the log entry that granted the grace period. Its report claims all its leased instances.
-    /// None of its leases is still extended.
+    /// Returns true if the node's daemon has restarted after a planned stop and no longer needs its grace period. Three
+    /// conditions must hold. The node has applied the log entry that granted the grace period. Its report requests leases for all
+    /// its instances that need one. None of its leases is still extended by the grace period.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
         _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view

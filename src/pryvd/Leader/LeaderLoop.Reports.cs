@@ -9,8 +9,9 @@ namespace Pryvd.Leader;
 public sealed partial class LeaderLoop
 {
     /// <summary>
-    /// Node reports that wait for a quorum to confirm leadership: one map for the next confirmation and one for the confirmation
-    /// in progress. Each map contains at most one report per node.
+    /// The node reports whose replies are delayed until a quorum confirms that this node is still the leader. One map holds the
+    /// reports for the confirmation in progress, and the other holds those for the next confirmation. Each map contains at most
+    /// one report per node.
     /// </summary>
     private readonly Dictionary<NodeId, PendingReport> _waiting = [];
     private readonly Dictionary<NodeId, PendingReport> _inRound = [];
@@ -66,8 +67,8 @@ public sealed partial class LeaderLoop
     {
         _pendingStatuses.Put(report.Node, news);
 
-        // If a reported status needs a decision, run the planner as soon as the status is recorded. This applies to restart
-        // requests, port conflicts, and status changes of followers and scheduled instances.
+        // Some reported instance statuses require the planner to act, so run the planner as soon as they are recorded. These are
+        // restart requests, port conflicts, and status changes of follower replicas and scheduled instances.
         _waits |= news.Any(status =>
             ReportReader.ReasonOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
             || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal))
@@ -78,8 +79,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Asks a quorum to confirm that this node is still the leader. Only one confirmation runs at a time. It is valid only for
-    /// node reports that arrived before it started.
+    /// Asks a quorum to confirm that this node is still the leader. Only one confirmation runs at a time. Its result may be used
+    /// only to answer node reports that arrived before the confirmation started.
     /// </summary>
     private void StartRound(bool isNeeded)
     {

@@ -16,7 +16,10 @@ namespace Pryvd.Leader;
 /// <param name="self">The local node.</param>
 public sealed partial class LeaderLoop(NodeId self)
 {
-    /// <summary>A plan with more decisions is split into several independent commands, which are proposed together.</summary>
+    /// <summary>
+    /// Maximum number of planner decisions in one command. A plan with more decisions is split into several independent commands,
+    /// which are proposed together.
+    /// </summary>
     private const int MaxDecisionsPerCommand = 1_000;
 
     /// <summary>
@@ -26,7 +29,7 @@ public sealed partial class LeaderLoop(NodeId self)
     private const int MaxCommandsPerPlan = 20;
 
     /// <summary>
-    /// Maximum time between planner runs while an instance is waiting, so that the planner notices resources that have become
+    /// Maximum time between planner runs while an instance is waiting for resources, so that the planner notices when they become
     /// free. The same interval applies after an instance loses its data or enters a crash loop, because a failover may be needed.
     /// </summary>
     private static readonly TimeSpan BusyPlanInterval = TimeSpan.FromSeconds(2);
@@ -39,7 +42,10 @@ public sealed partial class LeaderLoop(NodeId self)
 
     private readonly List<LeaderEffect> _effects = [];
 
-    /// <summary>Instances that a pending decision may remove from their nodes. No lease is granted for these instances.</summary>
+    /// <summary>
+    /// Instances that may be taken off their nodes by a decision that was proposed but not yet applied. No lease is granted for
+    /// these instances.
+    /// </summary>
     private readonly HashSet<InstanceId> _undecided = [];
     private ClusterState _state = ClusterState.Empty;
     private LogIndex _applied = LogIndex.Zero;
@@ -114,7 +120,8 @@ public sealed partial class LeaderLoop(NodeId self)
         Dispatch(loopEvent);
         if (Leads && loopEvent is LeaderEvent.Reported or LeaderEvent.Answered)
         {
-            // Advance jobs now, because an instance may be paused until its job continues.
+            // Advance the jobs immediately. A job may have paused an instance, which stays paused until the job takes its next
+            // step.
             DriveJobs();
         }
 
@@ -282,8 +289,8 @@ public sealed partial class LeaderLoop(NodeId self)
 
     /// <summary>
     /// Whether all nodes have reported to this leader, or two report intervals have passed. Planning earlier would place all
-    /// instances on the first node to report. Nodes that are marked dead are awaited too, because after a shutdown of a whole
-    /// site many booting nodes still have that state.
+    /// instances on the first node to report. The leader also waits for nodes that are marked dead, because after a site-wide
+    /// shutdown many such nodes are just booting.
     /// </summary>
     private bool HaveAllNodesReported() =>
         _now - _leases.LedSince >= 2 * Timing.ReportInterval
@@ -359,7 +366,7 @@ public sealed partial class LeaderLoop(NodeId self)
 
     /// <summary>
     /// Runs an action and reports any exception as an internal error instead of crashing. Otherwise bad user input could crash
-    /// this leader and then each of its successors.
+    /// this leader, and then every node that becomes leader after it.
     /// </summary>
     private void TryDo(string work, Action action)
     {
@@ -408,8 +415,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Stops tracking the planner's proposed decisions once their results have been applied to the state. If a proposal's result
-    /// is unknown, it may still be applied later. The instances that it affects then get no leases until a later decision has
+    /// Stops tracking the planner's proposed decisions once they have been applied to the cluster state. A proposal with an
+    /// unknown outcome may still be applied later. In that case, the affected instances get no leases until a later proposal has
     /// been applied.
     /// </summary>
     private void SettleDecide()

@@ -15,8 +15,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Feeds events to the leader loop on a single thread and executes the actions that the loop returns. There is one runner per
-/// MemberSession.
+/// Feeds events to the leader's logic (the leader loop) on a single thread, and executes the actions that the loop returns. Each
+/// MemberSession has one runner.
 /// </summary>
 internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
 {
@@ -24,8 +24,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The time between ticks is at least this factor times the duration of a tick. This limits the share of time spent planning
-    /// in a large cluster.
+    /// The delay between timer ticks is at least this factor times the time that processing a tick takes. This limits the share
+    /// of time spent planning in a large cluster.
     /// </summary>
     private const int IdleFactor = 5;
 
@@ -50,7 +50,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
     public string? Paused => _paused;
 
-    /// <summary>Runs until the session ends.</summary>
+    /// <summary>Runs the leader loop until this node stops running as a Raft member.</summary>
     public async Task RunAsync()
     {
         var ended = session.Ended;
@@ -73,8 +73,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     }
 
     /// <summary>
-    /// Handles a node's report. If the report claims leases, the reply waits until a quorum has confirmed that this node is the
-    /// leader.
+    /// Handles a node's report. If the report requests leases, the reply is delayed until a quorum has confirmed that this node
+    /// is the leader.
     /// </summary>
     /// <exception cref="NotLeaderException">This node is not the leader, or the report was rejected. The node
     /// retries.</exception>
@@ -264,8 +264,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         };
 
     /// <summary>
-    /// Adds an event to the inbox, waiting for space if necessary. The wait is bounded, because each pending proposal or
-    /// leadership check produces only one event. The event is dropped if the runner has stopped.
+    /// Adds an event to the leader loop's queue, waiting for space if necessary. The wait is bounded, because each pending
+    /// proposal or leadership check produces only one event. The event is dropped if the loop has stopped.
     /// </summary>
     private async Task EnqueueAsync(LeaderEvent loopEvent)
     {

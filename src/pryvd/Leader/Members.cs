@@ -44,8 +44,8 @@ internal sealed class Members(NodeHost host)
     }
 
     /// <summary>
-    /// Retries a change until no other change is in progress. The change is rebuilt from the current configuration for each
-    /// attempt.
+    /// Makes a Raft membership change, retrying while another membership change is in progress. Each attempt rebuilds the change
+    /// from the current Raft configuration.
     /// </summary>
     public Task ChangeAsync(MemberSession session, Func<IReadOnlyCollection<MemberChange>> changes) =>
         RetryUntilAppliedAsync(() => session.Runner.ChangeAsync(changes()));
@@ -109,8 +109,8 @@ internal sealed class Members(NodeHost host)
         && (assignment.Wanted || status is { State: not InstanceState.Stopped });
 
     /// <summary>
-    /// Marks the node as decommissioning, so that the next leader can finish an interrupted removal. The node's certificate stays
-    /// valid until the last step, because a voter must take part in its own removal.
+    /// Marks the node as being removed (decommissioning), so that the next leader can finish the removal if it is interrupted.
+    /// The node's certificate stays valid until the last step, because a voter must take part in the Raft change that removes it.
     /// </summary>
     private static async Task MarkLeavingAsync(MemberSession session, Node node, string cause, Actor actor)
     {
@@ -167,8 +167,8 @@ internal sealed class Members(NodeHost host)
             && node.Member == member.Id
         )
         {
-            // Decommission the node as well as removing its Raft member. Otherwise the node would remain in the ready state
-            // without being a member.
+            // Remove the node from the cluster too, and not only from the Raft configuration. Otherwise the node would still be
+            // shown as ready although it is no longer a Raft member.
             return await DismissAsync(node.Name, "decommissioned", "the node's member was removed", actor);
         }
 

@@ -8,7 +8,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Promotes observers to Raft members, one at a time, while the number of responsive members is below the configured count.
+/// Promotes observers (nodes outside the Raft group) to Raft members, one at a time, while there are fewer responsive members
+/// than configured.
 /// </summary>
 internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop leaderLoop)
 {
@@ -39,8 +40,8 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
     }
 
     /// <summary>
-    /// Picks the observer from the datacenter with the fewest Raft members, so that the voters can be spread over the
-    /// datacenters. Ties are broken by node id.
+    /// Chooses the observer node to promote to a Raft member. It is taken from the datacenter with the fewest members, so that
+    /// the voters can be spread over the datacenters. Ties are broken by node id.
     /// </summary>
     private Node? Choose(ClusterState state)
     {
@@ -54,8 +55,8 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
             || members.Count >= Configuration.MaxMembers
         )
         {
-            // No further Raft member is needed or allowed, so only finish an interrupted promotion, if there is one. Such a node
-            // is already in the Raft configuration but still runs as an observer.
+            // No new Raft member is needed or allowed. Return only a node whose promotion was interrupted, if there is one. Such
+            // a node is already in the Raft configuration but does not run as a member yet.
             return interrupted;
         }
 

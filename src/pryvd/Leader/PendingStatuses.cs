@@ -29,8 +29,8 @@ internal sealed class PendingStatuses
     }
 
     /// <summary>
-    /// Dequeues the statuses of as many nodes as fit within the limit. Returns null if there are none. If a single node exceeds
-    /// the limit, its remaining statuses arrive with its next report.
+    /// Dequeues the reported instance statuses of as many nodes as fit within the limit. Returns null if none are queued. If one
+    /// node alone exceeds the limit, the node sends its remaining statuses again in its next report.
     /// </summary>
     public RecordStatuses? Take(int max)
     {

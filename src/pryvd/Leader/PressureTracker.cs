@@ -6,11 +6,14 @@ using Pryvd.Operations;
 namespace Pryvd.Leader;
 
 /// <summary>Tracks how long nodes have been short of resources, and decides whether a rebalancing move may start now.</summary>
-/// <param name="minDuration">How long a node must be short of resources before a move, so that brief peaks are ignored.</param>
+/// <param name="minDuration">
+/// How long a node must be short of resources before load is moved off it. The delay filters out brief peaks.
+/// </param>
 internal sealed class PressureTracker(TimeSpan minDuration)
 {
     /// <summary>
-    /// Prefix of the cause text of every rebalancing job. A leader running release 0.4 identifies these jobs by this prefix.
+    /// The prefix of the reason text (cause) of every rebalancing job. A leader that runs release 0.4 recognizes rebalancing jobs
+    /// by this prefix.
     /// </summary>
     public const string Cause = "relief: ";
 
@@ -42,8 +45,8 @@ internal sealed class PressureTracker(TimeSpan minDuration)
         _since.TryGetValue(node, out var since) && Stopwatch.GetElapsedTime(since) >= minDuration;
 
     /// <summary>
-    /// Returns true if no rebalancing move is in progress. A user move counts as finished once the user's data is on the
-    /// destination instance.
+    /// Returns true if no rebalancing move is in progress. A job that moves a user's data counts as finished as soon as the data
+    /// is on the destination instance.
     /// </summary>
     public static bool HasNoActiveMove(ClusterState state) =>
         !Moves(state).Any(job => job.IsOpen && (UserMoveJob.Read(job) is null || job.Step != UserMoveJob.RetentionStep));

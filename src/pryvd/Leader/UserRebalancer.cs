@@ -11,9 +11,14 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Moves users off nodes that are short of resources, one at a time and within the configured hourly limit.</summary>
+/// <summary>
+/// Moves the data of application users off nodes that are short of resources, one user at a time and within the configured hourly
+/// limit.
+/// </summary>
 /// <param name="scores">Returns the health scores that nodes report, or null while this leader has no reports.</param>
-/// <param name="minDuration">How long a node must be short of resources before a move, so that brief peaks are ignored.</param>
+/// <param name="minDuration">
+/// How long a node must be short of resources before a user's data is moved off it. The delay filters out brief peaks.
+/// </param>
 internal sealed class UserRebalancer(MemberSession session, Func<Func<NodeId, int?>?> scores, TimeSpan minDuration)
 {
     private const int MaxCandidates = 100;

@@ -10,7 +10,7 @@ namespace Pryvd.LogCollection;
 /// The unsent log lines of one instance or of the daemon, read from its log files starting at a saved position.
 /// </summary>
 /// <param name="folder">The folder that contains the log files.</param>
-/// <param name="instance">Empty for the daemon.</param>
+/// <param name="instance">The id of the instance that writes the log, or empty for the daemon's own log.</param>
 internal sealed class Backlog(string folder, string instance) : IBacklog
 {
     public const int MaxBatchBytes = 256 << 10;

@@ -7,8 +7,8 @@ using Pryvd.Guard.Units;
 namespace Pryvd.LogCollection;
 
 /// <summary>
-/// All log sources on this node and how far each has been sent. The positions are not flushed to disk: after a power failure some
-/// lines are sent again, and searches remove the duplicates.
+/// All log sources on this node, and the position up to which each has been sent to the log collector. The positions are not
+/// flushed to disk. After a power failure some lines are therefore sent again, and log searches remove the duplicates.
 /// </summary>
 internal sealed partial class Backlogs
 {

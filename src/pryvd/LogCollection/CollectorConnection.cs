@@ -24,8 +24,8 @@ internal sealed class CollectorConnection(
     private readonly byte[] _buffer = new byte[Backlog.MaxBatchBytes];
     private readonly Dictionary<string, DateTimeOffset> _lastWarned = new(StringComparer.Ordinal);
 
-    /// <param name="shouldContinue">Whether this is still the collector to send to.</param>
-    /// <param name="onSent">Called whenever each source has had its turn without an error.</param>
+    /// <param name="shouldContinue">Returns whether this node should keep sending to this log collector.</param>
+    /// <param name="onSent">Called after each cycle through all log sources that completed without an error.</param>
     /// <exception cref="RpcException">The collector is unreachable or rejects the lines.</exception>
     public async Task RunAsync(Func<bool> shouldContinue, Action onSent, CancellationToken cancel)
     {

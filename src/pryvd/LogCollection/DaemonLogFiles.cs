@@ -4,8 +4,8 @@ using Pryvd.Guard.Output;
 namespace Pryvd.LogCollection;
 
 /// <summary>
-/// Writes complete lines of the daemon's log in the format that the guard uses for instance output, with the category as the
-/// stream name.
+/// Writes complete lines of the daemon's log to files, in the same format as the output of instances. The log category takes the
+/// place of the stream name (stdout or stderr).
 /// </summary>
 /// <param name="data">The data folder.</param>
 internal sealed class DaemonLogFiles(string data)

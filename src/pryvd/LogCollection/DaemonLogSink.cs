@@ -19,8 +19,8 @@ public sealed class DaemonLogSink : ILogEventSink, IDisposable
         _data = Path.GetFullPath(data);
         _sink = new(() => new BackgroundSink(new DaemonLogFormatter(), new DaemonLogFiles(_data).Write));
 
-        // Enable the sink if the previous daemon process wrote log files. This is a guess, because the first entries are logged
-        // before it is known whether a log collector still exists.
+        // Enable writing to log files if the previous daemon process wrote them. This is only a guess, because the daemon starts
+        // logging before it knows whether the cluster still has a log collector.
         IsEnabled = FoldersOf(_data).All(Directory.Exists);
     }
 

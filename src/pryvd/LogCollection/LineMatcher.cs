@@ -17,8 +17,8 @@ internal sealed class LineMatcher
     private readonly byte[][] _members;
 
     /// <summary>
-    /// Byte patterns for the instance filter. A matching line must contain at least one of them. There can be two patterns,
-    /// because a filter for an instance also matches the lines of the instance's parts.
+    /// The byte patterns that select the log lines of the requested instance. A line must contain at least one pattern. There can
+    /// be two: one for the instance's own lines, and one for the lines of its services (parts).
     /// </summary>
     private readonly byte[][] _subjects;
     private readonly byte[] _text;

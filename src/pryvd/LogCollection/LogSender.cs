@@ -76,8 +76,8 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
         }
         catch (Exception failure)
         {
-            // A failure to send logs must never stop the node. If the task was cancelled, sending resumes when the node's next
-            // cluster session starts.
+            // A failure to send logs must never stop the node. If the task was cancelled, sending resumes when the node next
+            // connects to its cluster.
             if (!cancel.IsCancellationRequested)
             {
                 _avoidUntil[collector.Id] = host.Clock.GetUtcNow() + FailureBackoff;

@@ -27,7 +27,7 @@ internal sealed class NewestLines(int maxLines)
     }
 
     /// <summary>
-    /// Returns the lines oldest first. Lines of one source with the same timestamp keep the order in which they were written.
+    /// Returns the lines oldest first. Lines with the same source and timestamp keep the order in which they were written.
     /// </summary>
     public IReadOnlyList<CollectedLine> InOrder() => [.. _lines];
 

@@ -11,9 +11,9 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Turns an observer into a candidate (a Raft member that may later vote). The leader adds the node as a learner with a new
-/// member id, and the node creates a log that starts at its applied state. If the node crashes between these steps, it continues
-/// as an observer and the leader asks again.
+/// Turns an observer (a node outside the Raft group) into a Raft member that may later vote. The leader adds the node as a
+/// learner with a new member id. The node then creates a Raft log that starts at its applied state. If the node crashes between
+/// these steps, it continues as an observer and the leader asks it again.
 /// </summary>
 internal static class CandidateFlow
 {
@@ -47,8 +47,8 @@ internal static class CandidateFlow
     }
 
     /// <summary>
-    /// Whether the node is healthy and can checkpoint its state database. This is checked before contacting the leader, because
-    /// every request causes a membership change.
+    /// Whether the node is healthy and can checkpoint its state database. This is checked before the node asks the leader to add
+    /// it as a Raft member, because every such request changes the membership.
     /// </summary>
     private static bool CanCheckpoint(NodeHost host, StateStore store)
     {
@@ -110,10 +110,10 @@ internal static class CandidateFlow
     }
 
     /// <summary>
-    /// Creates a Raft log that starts at the last applied entry. The state database is checkpointed first, because the new log
-    /// cannot replay changes lost in a power failure.
+    /// Creates a Raft log that starts at the last applied entry. The state database is checkpointed first. The new log does not
+    /// contain the earlier entries, so it could not replay them after a power failure.
     /// </summary>
-    /// <returns>False if a reader blocks the checkpoint. Nothing is created in that case.</returns>
+    /// <returns>False if a database reader blocks the checkpoint. No log is created in that case.</returns>
     internal static bool TryCreateLog(DataFolder folder, RejoinReply admitted)
     {
         using var store = StateStore.Open(folder.Path);

@@ -4,8 +4,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Records the address of a cloned machine that has the same node identity as this one. A clone is detected when it asks whether
-/// this node is already running (promise M14 in docs/promises.md).
+/// Records the address of a cloned machine that has the same node identity as this one. A clone is detected when it contacts this
+/// machine to ask whether the node is already running (promise M14 in docs/promises.md).
 /// </summary>
 public sealed class CloneDetector(TimeProvider clock)
 {
@@ -18,7 +18,7 @@ public sealed class CloneDetector(TimeProvider clock)
     public string? Address =>
         _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.ReminderInterval ? last.Address : null;
 
-    /// <summary>Records a query from a clone.</summary>
+    /// <summary>Records that a cloned machine with this node's identity has contacted this node.</summary>
     /// <returns>True if the clone is newly detected or has a new address.</returns>
     public bool RecordProbe(string address)
     {

@@ -20,8 +20,8 @@ namespace Pryvd.Membership;
 internal sealed class DiskVerification(NodeHost host, ClusterSession session, LeaderCalls leaderCalls)
 {
     /// <summary>
-    /// How long the start of an instance without a standby or replica is delayed while the node checks whether its disk was
-    /// restored from an old image. An old image may contain an instance that has since moved to another node.
+    /// How long an instance without a standby copy or replica waits to start while the node checks whether its disk was restored
+    /// from an old image. An old image may contain an instance that has since moved to another node.
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
@@ -32,8 +32,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Allowed difference between uptime counters, in hours. Machines restored from images taken at about the same time can
-    /// differ by one hour.
+    /// How many hours this node's uptime counter may be behind the value that a peer reports before the disk counts as an old
+    /// image. The counters of machines restored from images taken at about the same time can differ by one hour.
     /// </summary>
     private const long HoursTolerance = 1;
 
@@ -66,8 +66,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>
-    /// Makes one attempt to verify the disk. The attempt is cancelled if the leader changes, so that waiting for dead nodes does
-    /// not delay the next attempt.
+    /// Makes one attempt to verify that the disk was not restored from an old image. The attempt is cancelled if the leader
+    /// changes, so that waiting for dead nodes does not delay the next attempt.
     /// </summary>
     private async Task TryAsync(Task leaderMoved)
     {
@@ -97,7 +97,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return;
         }
 
-        // Until 0.6: a leader running release 0.4 reports neither its leadership nor its commit index.
+        // Check whether the leader has answered. Until 0.6: a leader that runs release 0.4 reports neither that it is the leader
+        // nor its commit index, so its answer is recognized by the missing index.
         var isLed = leads || fromLeader is { Leads: true } or { HasCommit: false };
         if (isLed)
         {
@@ -122,9 +123,9 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>
-    /// Whether to keep waiting for a standby node that has not answered and may store newer data. After a full cluster restart,
-    /// such a node often starts a few seconds after the quorum has formed. The wait ends when the leader marks that node as
-    /// unresponsive, or after a timeout.
+    /// Whether to keep waiting for a node that has not answered and whose standby copies may be newer than this node's data.
+    /// After a full cluster restart, such a node often starts a few seconds after the quorum has formed. The wait ends when the
+    /// leader marks that node as unresponsive, or after a timeout.
     /// </summary>
     private bool ShouldWaitForStandbyNodes()
     {
@@ -178,7 +179,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>
-    /// Allows instances to start without a leader once their standby nodes have confirmed that they store no newer data.
+    /// Allows an instance to start without a leader once the nodes with its standby copies have confirmed that they store no
+    /// newer data.
     /// </summary>
     private void ReleaseConfirmed(ClusterState state, Dictionary<InstanceId, long> standbys)
     {
@@ -200,8 +202,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return false;
         }
 
-        // Wait for the next Raft step and check again. This node publishes its log position only after it has acknowledged
-        // entries, so the position may have been briefly behind what the peer saw.
+        // The peer's answer suggests that this node's log is outdated, but that may be a race. This node publishes its log
+        // position only after it has acknowledged entries to the peer. Wait for the next Raft step and check again.
         var answeredAt = Stopwatch.GetTimestamp();
         while (session.LastStepTimestamp <= answeredAt)
         {
@@ -237,8 +239,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>
-    /// Returns the peers to query, as addresses by node id: the nodes that store standbys of this node's instances and,
-    /// optionally, all members.
+    /// Returns the addresses of the peers to query, by node id. These are the nodes that store standby copies of this node's
+    /// instance data and, optionally, all Raft members.
     /// </summary>
     private Dictionary<string, string> PeersToQuery(ClusterState state, bool withMembers)
     {

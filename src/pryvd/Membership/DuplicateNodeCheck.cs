@@ -7,8 +7,8 @@ namespace Pryvd.Membership;
 
 /// <summary>
 /// Ensures that a node runs on only one machine. A cloned machine is normally rejected at startup (<see cref="StartCheck"/>).
-/// This class handles clones that could not reach the original at startup. Once the two machines can connect, the one that the
-/// cluster does not know stops.
+/// This class handles clones that could not reach the original at startup. Once the two machines can connect, the daemon stops on
+/// the machine that the cluster does not know.
 /// </summary>
 internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
 {
@@ -57,8 +57,8 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
     }
 
     /// <summary>
-    /// Handles a failed startup check. A node with an outdated disk rejoins the cluster. A rejected clone periodically notifies
-    /// the cluster that it exists. After a temporary error, the start is retried.
+    /// Handles a failed startup check. A node with an outdated disk rejoins the cluster. A machine that was rejected as a clone
+    /// of another node periodically tells the cluster that it exists. After a temporary error, the start is retried.
     /// </summary>
     public static void HandleStartFailure(SessionException error, NodeHost host, SessionContext context)
     {

@@ -9,8 +9,8 @@ public interface IOfflineSnapshots
     Task<SnapshotSummary> Inspect(string file, CancellationToken stop);
 
     /// <summary>
-    /// Restores a snapshot into an empty data folder. The restored cluster continues in a new epoch, which separates it from the
-    /// original cluster's members.
+    /// Restores a snapshot into an empty data folder. The restored cluster gets a higher epoch (a counter of recoveries), which
+    /// keeps the original cluster's members from taking part in it.
     /// </summary>
     Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop);
 }
@@ -48,7 +48,7 @@ public sealed record RestoredState(string Cluster, string Node, long Epoch, long
 /// <summary>The verified header of a snapshot.</summary>
 /// <param name="Format">Version of the file format.</param>
 /// <param name="Cluster">Name of the cluster.</param>
-/// <param name="Epoch">Epoch in which the snapshot was taken.</param>
+/// <param name="Epoch">The cluster's epoch (a counter that increases with each recovery) when the snapshot was taken.</param>
 /// <param name="Term">Term of the last included log entry.</param>
 /// <param name="Index">Index of the last included log entry.</param>
 /// <param name="ClusterVersion">The cluster's command set version, which a daemon must support to read the snapshot.</param>

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Gives the API and the peer port access to the instances on this node. The agent implements this interface. Methods throw
-/// <see cref="RpcException"/> when they reject a request.
+/// Gives the API and other nodes access to the instances on this node. The agent, which runs the instances, implements this
+/// interface. Methods throw <see cref="RpcException"/> when they reject a request.
 /// </summary>
 public interface IWorkloads
 {
@@ -47,7 +47,7 @@ public interface IWorkloads
     /// <summary>Returns the request statistics of the proxies on this node.</summary>
     IReadOnlyList<HostTraffic> ReadTraffic();
 
-    /// <summary>Returns the standbys that are stored on this node.</summary>
+    /// <summary>Returns the standby copies of instance data that are stored on this node.</summary>
     IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys();
 
     /// <summary>Returns the resource usage of this node and its instances.</summary>

@@ -13,7 +13,7 @@ namespace Pryvd.Membership;
 
 /// <summary>
 /// Creates a single-node cluster. The cluster's first command is stored in a file until it is applied, and cluster.json is
-/// written last. After a crash, the node is therefore either in no cluster or completes the setup automatically.
+/// written last. After a crash, the node therefore either belongs to no cluster, or completes the setup automatically.
 /// </summary>
 internal static class InitFlow
 {

@@ -7,8 +7,8 @@ using Pryvd.Sessions.Observer;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Creates the initial data of a node that the cluster has admitted. A Raft member gets an empty log, and an observer gets a file
-/// that identifies it as an observer. Everything else is replicated from other nodes.
+/// Creates the initial files of a node that the cluster has admitted. A Raft member gets an empty log. An observer (a node
+/// outside the Raft group) gets a file that records this role. Everything else is replicated from other nodes.
 /// </summary>
 internal static class InitialNodeData
 {
@@ -16,7 +16,7 @@ internal static class InitialNodeData
     /// <param name="folder">The node's data folder.</param>
     /// <param name="clusterId">Id of the cluster.</param>
     /// <param name="member">The node's new member id, or empty for an observer.</param>
-    /// <param name="epoch">The cluster's epoch.</param>
+    /// <param name="epoch">The cluster's epoch, a counter that increases with each recovery.</param>
     public static void Create(DataFolder folder, string clusterId, string member, Epoch epoch)
     {
         if (member.Length == 0)

@@ -25,7 +25,7 @@ internal static class JoinFlow
     /// Joins the cluster and returns once the node is running as part of it. The caller must still wait for the state to be
     /// replicated.
     /// </summary>
-    /// <param name="until">Deadline for retries, or null to try each peer once.</param>
+    /// <param name="until">The deadline for retrying the join, or null to try each peer once.</param>
     public static async Task RunAsync(
         NodeHost host,
         IReadOnlyList<HostAndPort> peers,

@@ -125,8 +125,8 @@ public sealed class NodeHost : IAsyncDisposable
             _ => throw Errors.NotInCluster(),
         };
 
-    /// <summary>Returns the running member session.</summary>
-    /// <exception cref="NotLeaderException">The node is not a member.</exception>
+    /// <summary>Returns the object through which this node runs as a Raft member.</summary>
+    /// <exception cref="NotLeaderException">The node is not a Raft member.</exception>
     public MemberSession RequireMember() => RequireSession() as MemberSession ?? throw new NotLeaderException();
 
     /// <summary>
@@ -180,8 +180,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts running in the cluster as a Raft member or an observer, depending on the data folder. The caller must hold the
-    /// membership lock.
+    /// Starts taking part in the cluster. The content of the data folder determines whether the node runs as a Raft member or as
+    /// an observer. The caller must hold the lock for membership changes.
     /// </summary>
     public Task StartSessionAsync() => StartSessionAsync(IdentityFolder.Load());
 
@@ -308,8 +308,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Resets this observer after the cluster was recovered or restored. The local state may contain changes that the cluster
-    /// discarded, so it is moved to another folder and downloaded again.
+    /// Resets an observer (a node outside the Raft group) after the cluster was recovered or restored. The local copy of the
+    /// cluster state may contain changes that the cluster discarded, so it is moved to another folder and downloaded again.
     /// </summary>
     internal async Task ResetForNewEpochAsync(ObserverSession session, Epoch epoch)
     {
@@ -452,9 +452,9 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the ClusterSession to end and handles the cause. If a command needs a newer pryvd version, or this node's state
-    /// differs from the cluster's, the daemon stays up to report the error. A TimeoutException is ignored, because it can result
-    /// from waiting for disk space while stopping. Any other failure makes the process exit.
+    /// Waits for the ClusterSession to end and handles the cause. The daemon stays up to report the error in two cases: a command
+    /// needs a newer pryvd version, or this node's state differs from the cluster's. A TimeoutException is ignored, because it
+    /// can result from waiting for disk space while stopping. Any other failure makes the process exit.
     /// </summary>
     private async Task WatchAsync(ClusterSession session)
     {

@@ -72,8 +72,8 @@ internal sealed class NodeInfoReporter(
             session.Context.CountHour();
         }
 
-        // Do not report until it is verified that this node's disk was not restored from an old image. That check needs the
-        // number of daemon starts that the cluster has recorded for this node, and the report would overwrite it.
+        // Send no report until this node has verified that its disk was not restored from an old image. That check compares the
+        // local count of daemon starts with the count recorded in the cluster, and a report would overwrite the recorded count.
         var trustChanged = session.Context.Trust.Changed;
         if (!session.Context.Trust.IsVerified)
         {
@@ -106,8 +106,8 @@ internal sealed class NodeInfoReporter(
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
         if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
         {
-            // Until 0.6: while the cluster still uses an older command set, send the warnings encoded as tags. Sending them as a
-            // list would raise the cluster's command set version, and the upgrade could then no longer be rolled back.
+            // Until 0.6: while the cluster still uses an older command set version, encode the node's warnings as tags. Sending
+            // them as a list would raise that version, and the upgrade of pryvd could then no longer be rolled back.
             (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
         }
 
@@ -167,9 +167,9 @@ internal sealed class NodeInfoReporter(
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// Returns the disk problem that the node should report, or null until all nodes support such reports. While the kind of
-    /// problem stays the same, its text is refreshed only occasionally. This limits cluster writes, because the numbers in the
-    /// text change constantly.
+    /// Returns the disk problem that the node should report, or null until all nodes support such reports. The problem's text
+    /// contains numbers that change constantly. To limit writes to the cluster, the text is refreshed only occasionally while the
+    /// kind of problem stays the same.
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {

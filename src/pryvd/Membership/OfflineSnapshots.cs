@@ -101,7 +101,8 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     }
 
     /// <summary>
-    /// Creates a log that starts at the snapshot and continues in the next epoch with this node as the only member.
+    /// Creates a Raft log that starts at the snapshot, with this node as the only member. The log uses the next epoch, a counter
+    /// that increases with each recovery.
     /// </summary>
     private static Epoch CreateLog(DataFolder folder, StateStore store, ClusterInfo cluster, Node node, string address)
     {

@@ -16,12 +16,16 @@ using Member = Pryv.Consensus.Membership.Member;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Forced recovery after the quorum is permanently lost. This node continues alone with its own log, in a new epoch that excludes
-/// the old members. Entries stored only on the old members are lost, and uncommitted entries in this node's log become committed.
+/// Recovers the cluster by force after the quorum is permanently lost. This node continues alone with its own Raft log. The
+/// cluster's epoch (a counter of recoveries) is increased, which excludes the old members. Log entries stored only on the old
+/// members are lost, and uncommitted entries in this node's log become committed.
 /// </summary>
 internal static class RecoverFlow
 {
-    /// <summary>A leader that was in contact more recently than this may still be alive.</summary>
+    /// <summary>
+    /// How long the leader must have been silent before a forced recovery is allowed. A leader that was in contact more recently
+    /// may still be alive.
+    /// </summary>
     private static readonly TimeSpan MinLeaderSilence = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LeaderlessTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -47,7 +51,9 @@ internal static class RecoverFlow
     }
 
     /// <summary>Checks with the other members that a recovery would not create a second cluster.</summary>
-    /// <exception cref="RpcException">A peer knows a leader or a later epoch, or says that this node was removed.</exception>
+    /// <exception cref="RpcException">
+    /// A peer knows a current leader, has seen a later cluster recovery, or says that this node was removed.
+    /// </exception>
     public static async Task RequireAloneAsync(MemberSession session, CancellationToken cancel)
     {
         var others = session.Configuration.All.Where(m => m.Node != session.NodeId);

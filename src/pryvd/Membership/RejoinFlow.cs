@@ -61,9 +61,9 @@ internal static class RejoinFlow
         PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
-            // Copy the number of daemon starts that the cluster has recorded for this node to the disk. With a lower number, the
-            // disk would again be mistaken for an old image. Only an observer needs this, because a Raft member gets a new member
-            // id, which resets the counter.
+            // Write the cluster's count of this node's daemon starts to the local disk. If the local count stayed lower, the disk
+            // would again be mistaken for an old image. This matters only for nodes outside the Raft group (observers), because a
+            // Raft member gets a new member id, which resets the count.
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 

@@ -335,8 +335,8 @@ internal sealed record MetricDefinition(
         Gauge(name, help, source => source.Session is { } session ? read(session) : null);
 
     /// <summary>
-    /// Defines a quantile metric for a duration, in seconds. Only Raft members measure it. The metric is omitted while there are
-    /// too few samples.
+    /// Defines a metric that reports quantiles of a duration, in seconds. Only Raft members measure such metrics. The metric is
+    /// omitted while there are too few samples.
     /// </summary>
     public static MetricDefinition Durations(string name, string help, Func<MemberSession, Samples?> read) =>
         Gauge(name, help, ["quantile"], source =>

@@ -9,7 +9,8 @@ namespace Pryvd.Metrics;
 internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSeries statsd)
 {
     /// <summary>
-    /// Labels added to every metric, so that a metrics store can distinguish nodes whether it scrapes or receives pushes.
+    /// Labels added to every metric, so that the monitoring system can tell the nodes apart, whether it scrapes the metrics or
+    /// receives them by push.
     /// </summary>
     public IReadOnlyList<(string Name, string Value)> CommonLabels =>
         [("node", host.Identity?.Cluster.NodeName ?? host.Options.Name), ("datacenter", host.Options.Datacenter)];

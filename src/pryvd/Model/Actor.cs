@@ -6,8 +6,8 @@ namespace Pryvd.Model;
 public sealed record Actor(string Node, int Uid, int Pid)
 {
     /// <summary>
-    /// Name and address of the HTTP client, or empty for other clients. This value has no stored field; it is saved only within
-    /// the text that gives the reason for a change.
+    /// The name and address of the HTTP client that made the change, or empty for other clients. The value is not stored in a
+    /// field of its own, but as part of the change's reason text.
     /// </summary>
     public string Remote { get; init; } = "";
 

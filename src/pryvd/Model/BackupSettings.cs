@@ -66,7 +66,7 @@ public sealed partial record BackupSettings
     /// </summary>
     public required string To { get; init; }
 
-    /// <summary>Cluster time at which the repository was set.</summary>
+    /// <summary>Cluster time at which the backup repository was configured.</summary>
     public long RepositorySetMs { get; init; }
 
     /// <summary>A five-field cron expression in UTC, or empty for no schedule.</summary>

@@ -3,13 +3,14 @@ using System.Globalization;
 namespace Pryvd.Model;
 
 /// <summary>The result of the last certificate check for one host name.</summary>
-/// <param name="State">One of the constants of this type.</param>
-/// <param name="ExpiresMs">When the certificate that covers the name expires, or 0 if none does.</param>
+/// <param name="State">The result of the check, as one of the string constants defined in this type.</param>
+/// <param name="ExpiresMs">Expiry time of the certificate for the host name, or 0 if there is no such certificate.</param>
 /// <param name="Detail">The certificate authority's error, or empty.</param>
 public sealed record CertificateStatus(string Host, string State, long ExpiresMs, string Detail)
 {
     /// <summary>
-    /// The variable in which the component 'certificates' stores a line "HOST STATE SECONDS DETAIL" for each name.
+    /// The key of the variable in which the 'certificates' component stores its results. The value has one line per host name, in
+    /// the form "HOST STATE SECONDS DETAIL".
     /// </summary>
     public const string Key = "https.status";
 
@@ -18,7 +19,7 @@ public sealed record CertificateStatus(string Host, string State, long ExpiresMs
     /// <summary>Requests for the host name do not reach the cluster's proxies.</summary>
     public const string NotRouted = "not_routed";
 
-    /// <summary>The name is a wildcard that is not listed in https.hosts.</summary>
+    /// <summary>The host name is a wildcard that is not listed in the https.hosts setting.</summary>
     public const string Wildcard = "wildcard";
 
     public const string Refused = "refused";
@@ -26,7 +27,7 @@ public sealed record CertificateStatus(string Host, string State, long ExpiresMs
     /// <summary>The certificate request failed for a reason unrelated to any particular host name.</summary>
     public const string Failed = "failed";
 
-    /// <summary>Reads the variable's text. Malformed lines are skipped.</summary>
+    /// <summary>Parses the certificate statuses, one per line. Malformed lines are skipped.</summary>
     public static IEnumerable<CertificateStatus> Parse(string text)
     {
         foreach (var line in text.Split('\n'))

@@ -4,7 +4,7 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Model;
 
-/// <summary>The cluster's id, name and keys. This single record is created by the first command.</summary>
+/// <summary>The cluster's id, name and keys. There is one such record, created by the first command in the Raft log.</summary>
 public sealed record ClusterInfo
 {
     public required string Id { get; init; }
@@ -13,7 +13,7 @@ public sealed record ClusterInfo
 
     public required Epoch Epoch { get; init; }
 
-    /// <summary>The version of the command set that all members support. It never decreases.</summary>
+    /// <summary>The version of the Raft command set that all cluster members support. The version never decreases.</summary>
     public required uint ClusterVersion { get; init; }
 
     public required ByteString AuthorityCertificate { get; init; }
@@ -24,15 +24,16 @@ public sealed record ClusterInfo
     public required ByteString RecoveryPublicKey { get; init; }
 
     /// <summary>
-    /// The previous dead-node timeout in milliseconds if the timeout was recently lowered, otherwise 0. After several changes,
-    /// this is the longest previous value. The value stays set as long as leases granted under the old timeout may be valid and
-    /// nodes may still report at the old interval. It is replicated because later leaders need it too.
+    /// The previous timeout, in milliseconds, after which a silent node is declared dead. Nonzero only if the timeout was lowered
+    /// recently; after several changes, this is the longest previous value. It stays set while leases granted under the old
+    /// timeout may be valid and nodes may still report at the old interval. The value is replicated because later leaders need it
+    /// too.
     /// </summary>
     public int PreviousDeadTimeoutMs { get; init; }
 
     /// <summary>The value to which the cluster time was last set back, in Unix milliseconds, or 0 if it never was.</summary>
     public long TimeSetBackMs { get; init; }
 
-    /// <summary>Null while the private network is off.</summary>
+    /// <summary>The settings of the private network, or null while that network is disabled.</summary>
     public PrivateNetwork? Network { get; init; }
 }

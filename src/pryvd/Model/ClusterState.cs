@@ -23,7 +23,7 @@ public sealed record ClusterState
 
     public VarTable Vars { get; init; } = VarTable.Empty;
 
-    /// <summary>Empty while the private network is off.</summary>
+    /// <summary>The addresses allocated in the private network. Empty while that network is disabled.</summary>
     public AddressTable Addresses { get; init; } = AddressTable.Empty;
 
     public Settings Settings { get; init; } = Settings.Default;
@@ -47,7 +47,7 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, NotificationState> Notifications { get; init; } =
         ImmutableSortedDictionary.Create<string, NotificationState>(StringComparer.Ordinal);
 
-    /// <summary>Active and recent alerts, in the order of their start.</summary>
+    /// <summary>The records of active and recent alerts, sorted by start time.</summary>
     public ImmutableSortedDictionary<string, Incident> Incidents { get; init; } =
         ImmutableSortedDictionary.Create<string, Incident>(StringComparer.Ordinal);
 
@@ -56,7 +56,7 @@ public sealed record ClusterState
     /// <summary>Running and recently finished jobs, by number.</summary>
     public ImmutableSortedDictionary<long, Job> Jobs { get; init; } = ImmutableSortedDictionary<long, Job>.Empty;
 
-    /// <summary>Number of users in each instance that has any.</summary>
+    /// <summary>The number of application users whose data each instance stores. Instances without users are omitted.</summary>
     public ImmutableSortedDictionary<InstanceId, long> UserCounts { get; init; } =
         ImmutableSortedDictionary<InstanceId, long>.Empty;
 
@@ -90,8 +90,8 @@ public sealed record ClusterState
             .DistinctBy(found => found.Machine.Name);
 
     /// <summary>
-    /// Returns a recorded timestamp, corrected if the cluster time was set back. A timestamp that now lies in the future is
-    /// replaced by the time to which the clock was set back (invariant 12).
+    /// Returns a recorded timestamp, corrected in case the cluster time was set back. If the timestamp now lies in the future,
+    /// returns the time to which the clock was set back (invariant 12 in docs/promises.md).
     /// </summary>
     public long PastMs(long recordedMs) =>
         recordedMs > TimeMs && Cluster is { TimeSetBackMs: > 0 and var setBack } ? setBack : recordedMs;

@@ -14,7 +14,7 @@ public static class Duties
 
     private static readonly string[] Keys = [.. Enum.GetNames<Duty>().Select(name => Prefix + name.ToLowerInvariant())];
 
-    /// <summary>The tag of a node that no longer collects logs but still stores collected lines.</summary>
+    /// <summary>The tag for a node that no longer collects logs but still stores the logs that it collected earlier.</summary>
     public static TagSet RetainedLogsTag { get; } = TagSet.From([KeyValuePair.Create(RetainedLogsKey, Yes)]);
 
     public static IReadOnlyList<Duty> Defaults { get; } = [Duty.Manager, Duty.Worker];

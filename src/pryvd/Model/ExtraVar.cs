@@ -45,7 +45,7 @@ public sealed record ExtraVar
     /// <summary>Starts at 1. Both setting and deleting create a new version.</summary>
     public required long Version { get; init; }
 
-    /// <summary>The oldest version that is still in the history.</summary>
+    /// <summary>The oldest version of this variable that is still kept in its history.</summary>
     public required long OldestVersion { get; init; }
 
     public required LogIndex Index { get; init; }
@@ -76,8 +76,8 @@ public sealed record ExtraVar
     }
 
     /// <summary>
-    /// A copy of this version with its value hidden. The history shows this copy if the variable later became a secret, because
-    /// the old value may still be in use or may reveal the current value.
+    /// A copy of this version of the variable with its value hidden. The variable's history shows this copy if the variable later
+    /// became a secret. The old value is hidden because it may still be in use or may reveal the current value.
     /// </summary>
     public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = UndecryptableValue };
 }

@@ -9,8 +9,8 @@ public static class LogSettings
     public const string Prefix = Settings.Prefix + "logs.";
 
     /// <summary>
-    /// Names the datacenter that receives the logs of datacenters without a collector. If unset, logs never leave their
-    /// datacenter.
+    /// The setting that names the datacenter to which logs are sent from datacenters that have no log collector. If it is not
+    /// set, logs never leave their datacenter.
     /// </summary>
     public const string SendToKey = Prefix + "send_to";
 

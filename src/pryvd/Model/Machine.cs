@@ -3,7 +3,9 @@ namespace Pryvd.Model;
 /// <summary>A machine that a discovery source lists or has listed.</summary>
 /// <param name="Name">The node name under which the machine joins.</param>
 /// <param name="Address">For display only. Empty if unknown.</param>
-/// <param name="Tags">Tags from the discovery source, which are assigned to the node when it is commissioned.</param>
+/// <param name="Tags">
+/// Tags from the discovery source. They are assigned to the node when the machine is registered for the cluster (commissioned).
+/// </param>
 /// <param name="MissingMs">When the machine disappeared from the list, in Unix milliseconds, or 0 while it is listed.</param>
 public sealed record Machine(string Name, string Address, TagSet Tags, long MissingMs = 0)
 {

@@ -19,10 +19,10 @@ public sealed record Node
     /// <summary>The host part of the address, without the port.</summary>
     public string Host => Address[..Address.LastIndexOf(':')].Trim('[', ']');
 
-    /// <summary>The Raft member id, or none for an observer.</summary>
+    /// <summary>The node's Raft member id. Not set for a node that is outside the Raft group (an observer).</summary>
     public required MemberId Member { get; init; }
 
-    /// <summary>The member id as stored in records and rows, or empty for an observer.</summary>
+    /// <summary>The Raft member id as stored text. Empty for a node that is outside the Raft group (an observer).</summary>
     public string MemberText => Member.IsNone ? "" : Member.ToString();
 
     public required NodeState State { get; init; }
@@ -42,7 +42,10 @@ public sealed record Node
 
     public required string Group { get; init; }
 
-    /// <summary>Tags that the cluster assigned to the node's name.</summary>
+    /// <summary>
+    /// Tags that are assigned to this node in the cluster, as opposed to tags that the node reports. They are stored by node
+    /// name.
+    /// </summary>
     public required TagSet Tags { get; init; }
 
     /// <summary>Tags that the node reports. Tags assigned by the cluster take precedence.</summary>
@@ -58,7 +61,7 @@ public sealed record Node
 
     public required string Version { get; init; }
 
-    /// <summary>The highest version of the command set that the node's build supports.</summary>
+    /// <summary>The highest version of the Raft command set that the node's pryvd build supports.</summary>
     public required uint CommandVersion { get; init; }
 
     public required Certificate Certificate { get; init; }
@@ -81,7 +84,9 @@ public sealed record Node
     /// </summary>
     public bool MayBeAbandoned => Condition is null;
 
-    /// <summary>Number of state transitions so far, which is also the number of the newest one.</summary>
+    /// <summary>
+    /// Number of state transitions that the node has made. This equals the sequence number of its newest transition.
+    /// </summary>
     public required long Transitions { get; init; }
 
     /// <summary>Index of the command that last changed this record.</summary>
@@ -90,7 +95,10 @@ public sealed record Node
     /// <summary>True if the node does not report, so that the state of its instances is unknown.</summary>
     public bool IsUnresponsive => State is NodeState.Unreachable or NodeState.Dead;
 
-    /// <summary>Returns the node in another state. A node that becomes unresponsive remembers its previous state.</summary>
+    /// <summary>
+    /// Returns a copy of the node with the given state. If the new state means that the node is unresponsive, the previous state
+    /// is saved.
+    /// </summary>
     public Node WithState(NodeState state)
     {
         NodeState? previous = null;
@@ -122,8 +130,8 @@ public sealed record Node
 
 /// <summary>Records that a node's disk was restored from an older image.</summary>
 /// <param name="Ms">
-/// Cluster time at which the instance data in the disk image was last in use. The node saves this time at every standby sync, so
-/// a standby with an earlier snapshot time is older than the image.
+/// Cluster time at which the instance data in the disk image was last in use. The node saves this time at every standby sync. A
+/// standby copy with an earlier snapshot time is therefore older than the image.
 /// </param>
 /// <param name="SinceMs">Cluster time at which the node came back with the restored disk.</param>
 /// <param name="Since">Log index at which the node came back with the restored disk.</param>

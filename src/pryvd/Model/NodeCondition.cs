@@ -5,7 +5,7 @@ namespace Pryvd.Model;
 /// <param name="Text">One or more complete sentences for operators.</param>
 public sealed record NodeCondition(NodeConditionKind Kind, string Text)
 {
-    /// <summary>Longer text is truncated.</summary>
+    /// <summary>Maximum length of the description. Longer text is truncated.</summary>
     public const int MaxText = 1_000;
 
     /// <summary>True if the node should avoid being the leader, unless no other node can lead.</summary>
@@ -20,7 +20,7 @@ public enum NodeConditionKind
     /// <summary>The disk will be full soon.</summary>
     DiskFilling,
 
-    /// <summary>The disk is full, and the daemon continues on its reserved space.</summary>
+    /// <summary>The disk is full. The daemon keeps running by using disk space that it had reserved.</summary>
     DiskFull,
 
     /// <summary>Disk flushes are so slow that they delay every write.</summary>

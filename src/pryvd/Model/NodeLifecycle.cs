@@ -29,7 +29,7 @@ public static class NodeLifecycle
 
 /// <summary>One state transition of a node, including who triggered it and why.</summary>
 /// <param name="Number">Sequence number among the node's transitions, starting at 1.</param>
-/// <param name="From">Null for the first transition.</param>
+/// <param name="From">The node's state before the transition, or null for its first transition.</param>
 public sealed record NodeTransition(
     NodeId Node,
     long Number,

@@ -4,7 +4,7 @@ using System.Collections.Immutable;
 namespace Pryvd.Model;
 
 /// <summary>A problem on a working node that needs an operator's attention. Only the node itself can detect it.</summary>
-/// <param name="Subject">The affected object; see each <see cref="NodeWarningKind"/>.</param>
+/// <param name="Subject">The affected object. Its meaning is documented for each <see cref="NodeWarningKind"/>.</param>
 /// <param name="ExpiresMs">When the affected object expires or is deleted, in Unix milliseconds, or 0 for never.</param>
 public sealed record NodeWarning(NodeWarningKind Kind, string Subject = "", long ExpiresMs = 0)
 {
@@ -25,7 +25,10 @@ public enum NodeWarningKind
     /// <summary>A reboot is required to complete system updates.</summary>
     RebootRequired,
 
-    /// <summary>The guard was not restarted after an upgrade. <c>Subject</c> contains the guard's release.</summary>
+    /// <summary>
+    /// The guard process, which supervises the instances, was not restarted after an upgrade. <c>Subject</c> contains the release
+    /// that it still runs.
+    /// </summary>
     GuardOutdated,
 
     /// <summary>The private network cannot be set up. <c>Subject</c> contains the reason.</summary>
@@ -38,12 +41,14 @@ public enum NodeWarningKind
     Cloned,
 
     /// <summary>
-    /// A Docker Compose project is running again although a component has replaced it. <c>Subject</c> contains the project name.
+    /// A Docker Compose project was migrated into the cluster, but its original containers are running again. <c>Subject</c>
+    /// contains the project name.
     /// </summary>
     DockerProjectRestarted,
 
     /// <summary>
-    /// A Podman compose project is running again although a component has replaced it. <c>Subject</c> contains the project name.
+    /// A Podman compose project was migrated into the cluster, but its original containers are running again. <c>Subject</c>
+    /// contains the project name.
     /// </summary>
     PodmanProjectRestarted,
 
@@ -52,7 +57,7 @@ public enum NodeWarningKind
     /// <summary>An HTTPS certificate expires soon. <c>Subject</c> contains the host name.</summary>
     HttpsCertificateExpiring,
 
-    /// <summary>A standby is out of date. <c>Subject</c> contains the instance id.</summary>
+    /// <summary>The standby copy of an instance's data is out of date. <c>Subject</c> contains the instance id.</summary>
     StandbyOutdated,
 
     /// <summary>
@@ -78,19 +83,24 @@ public enum NodeWarningKind
     /// </summary>
     MountBlocksCleanup,
 
-    /// <summary>The clock differs from the cluster time. <c>Subject</c> is the direction, <c>Detail</c> the amount.</summary>
+    /// <summary>
+    /// The machine's clock differs from the cluster time. <c>Subject</c> contains the direction of the difference, and
+    /// <c>Detail</c> its size.
+    /// </summary>
     ClockWrong,
 
     LogCollectionFailed,
 
     TagPluginFailed,
 
-    /// <summary>A snapshot of a standby could not be kept. <c>Subject</c> contains the instance id.</summary>
+    /// <summary>
+    /// The node could not save a snapshot of a standby copy for later restores. <c>Subject</c> contains the instance id.
+    /// </summary>
     HistoryFailed,
 
     /// <summary>
-    /// A task on the users of an instance fails. <c>Subject</c> contains the instance id. <c>Detail</c> names the task and omits
-    /// the error, which may contain a user's name.
+    /// A task that processes user data in an instance is failing. <c>Subject</c> contains the instance id. <c>Detail</c> names
+    /// the task but omits the error, which may contain a user's name.
     /// </summary>
     UserTaskFailed,
 

@@ -1,9 +1,9 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Decides whether clients on a node may change the cluster and read its secrets. Only an observer can be restricted, by
-/// assigning it the tag <c>operate=no</c> in the cluster. Other nodes cannot be restricted, because they may become voters, and
-/// voters store all of the cluster's keys.
+/// Decides whether clients on a node may change the cluster and read its secrets. Only a node outside the Raft group (an
+/// observer) can be restricted, by assigning it the tag <c>operate=no</c> in the cluster. Other nodes cannot be restricted,
+/// because they may become voters, and voters store all of the cluster's keys.
 /// </summary>
 public static class OperatePermission
 {
@@ -23,7 +23,7 @@ public static class OperatePermission
 
     /// <summary>Returns an error message if the operate tag is invalid for the node, otherwise null.</summary>
     /// <param name="tags">The tags to assign.</param>
-    /// <param name="node">Null if the node has not joined yet.</param>
+    /// <param name="node">The node that gets the tags, or null if it has not joined yet.</param>
     public static string? Validate(IEnumerable<KeyValuePair<string, string>> tags, Node? node) =>
         tags.FirstOrDefault(tag => tag.Key == Key).Value switch
         {

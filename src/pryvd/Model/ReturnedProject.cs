@@ -1,6 +1,9 @@
 namespace Pryvd.Model;
 
-/// <summary>A Docker or Podman Compose project that was replaced by a component but has started running again.</summary>
+/// <summary>
+/// A Docker or Podman Compose project that was migrated into the cluster, but whose original containers have started running
+/// again.
+/// </summary>
 public sealed record ReturnedProject(string Name, bool IsPodman)
 {
     /// <summary>A command that stops the project's containers, whichever compose implementation created them.</summary>

@@ -20,8 +20,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule Members = new("pryvd.members", 9, 3, 9);
 
     /// <summary>
-    /// The heartbeat interval setting. If it is not set, the interval is derived from the election timeout
-    /// (<see cref="Settings.HeartbeatMs"/>). The default in this rule is the minimum for the derived interval.
+    /// The setting for the Raft heartbeat interval. If it is not set, the interval is derived from the election timeout
+    /// (<see cref="Settings.HeartbeatMs"/>). The default given here is the lower bound for that derived interval.
     /// </summary>
     public static readonly SettingRule HeartbeatMs = new("pryvd.raft.heartbeat_ms", 50, 10, 5_000)
     {
@@ -63,8 +63,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     };
 
     /// <summary>
-    /// Maximum number of users per hour that are moved off nodes that are short of resources. 0 disables these moves. The value
-    /// cannot exceed the number of jobs kept in the job history.
+    /// Maximum number of users per hour whose data is moved off nodes that are short of resources. 0 disables these moves. The
+    /// value cannot exceed the number of jobs kept in the job history.
     /// </summary>
     public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100) { Since = 2 };
 
@@ -84,7 +84,9 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         Since = LogSettings.Since,
     };
 
-    /// <summary>Maximum time for which an instance's processes are paused while a copy of their files is completed.</summary>
+    /// <summary>
+    /// Maximum time for which an instance's processes may be paused while the last changes to its files are copied.
+    /// </summary>
     public static readonly SettingRule PauseLimitMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
 
     /// <summary>
@@ -93,7 +95,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MaxIntervalMs) { Since = 4, IsTime = true };
 
     /// <summary>
-    /// How long a node must be unresponsive before instances with <c>home: standby</c> fail over, losing their latest writes.
+    /// How long a node must be unresponsive before its instances with <c>home: standby</c> fail over to the standby copies of
+    /// their data. A failover loses the writes since the last sync.
     /// </summary>
     public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MaxIntervalMs)
     {
@@ -146,8 +149,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
     /// <param name="clusterVersion">
-    /// The error message mentions only settings that exist in this cluster version. The message is replicated, so older nodes
-    /// must know every setting that it names.
+    /// The cluster's current version. The error message mentions only settings that exist in this version, because the message is
+    /// replicated and older nodes must know every setting that it names.
     /// </param>
     public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
     {

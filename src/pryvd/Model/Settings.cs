@@ -24,7 +24,8 @@ public sealed record Settings
     public required int Voters { get; init; }
 
     /// <summary>
-    /// Target number of nodes in the Raft configuration, counting voters and candidates. All other nodes are observers.
+    /// Target number of nodes in the Raft configuration, counting both voters and non-voting members. All other nodes only copy
+    /// the committed state (observers).
     /// </summary>
     public required int Members { get; init; }
 
@@ -40,7 +41,7 @@ public sealed record Settings
     /// <summary>A node that has not reported for this long is declared dead (promise H2 in docs/promises.md).</summary>
     public required int DeadTimeoutMs { get; init; }
 
-    /// <summary>The inclusive range from which the cluster assigns ports.</summary>
+    /// <summary>The first port of the inclusive range from which the cluster assigns port numbers.</summary>
     public required int PortsFirst { get; init; }
 
     public required int PortsLast { get; init; }
@@ -63,7 +64,7 @@ public sealed record Settings
     public required int RetireAfterMinutes { get; init; }
 
     /// <summary>
-    /// Maximum number of users per hour that are automatically moved off nodes that are short of resources. 0 disables these
+    /// Maximum number of users per hour whose data is automatically moved off nodes that are short of resources. 0 disables these
     /// moves.
     /// </summary>
     public required int UserMovesPerHour { get; init; }
@@ -121,8 +122,8 @@ public sealed record Settings
 
     /// <summary>
     /// Returns the default heartbeat interval. To reduce the load on idle nodes, this is the longest interval that the election
-    /// timeout allows. The result is never below the setting's fixed default. Older pryvd versions validate settings against the
-    /// fixed default, and all versions must accept the same settings.
+    /// timeout allows. The result is never below the setting's fixed default, because older pryvd versions validate settings
+    /// against that default and all versions must accept the same settings.
     /// </summary>
     private static long DefaultHeartbeatMs(int electionMs) =>
         Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);

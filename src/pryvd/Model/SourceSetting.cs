@@ -25,7 +25,9 @@ public sealed record SourceSetting
 
     public required int IntervalMs { get; init; }
 
-    /// <summary>The rules that automatically commission discovered machines. The first matching rule applies.</summary>
+    /// <summary>
+    /// The rules that automatically assign a group and tags to discovered machines. The first matching rule applies.
+    /// </summary>
     public required IReadOnlyList<CommissionRule> Rules { get; init; }
 
     /// <summary>
@@ -38,7 +40,7 @@ public sealed record SourceSetting
         key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
 }
 
-/// <summary>How a source of machines is queried.</summary>
+/// <summary>How a discovery source is queried for its list of machines.</summary>
 public enum SourceKind
 {
     File,

@@ -5,11 +5,13 @@ internal static class SpellingSuggestion
 {
     private const int MaxEditDistance = 3;
 
-    /// <summary>Returns a question to append to a message, or an empty string if no word is close enough.</summary>
+    /// <summary>
+    /// Returns a "Did you mean" question to append to a message, or an empty string if no known word is close enough.
+    /// </summary>
     public static string Hint(string word, IEnumerable<string> known) =>
         FindClosest(word, known) is { } near ? $" Did you mean '{near}'?" : "";
 
-    /// <summary>Returns null if no word is close enough.</summary>
+    /// <summary>Returns the known word that is most similar to the given one, or null if none is close enough.</summary>
     public static string? FindClosest(string word, IEnumerable<string> known)
     {
         var best = known

@@ -20,10 +20,10 @@ public sealed record Token
 
     public bool Revoked { get; init; }
 
-    /// <summary>The number of nodes that the token admits.</summary>
+    /// <summary>The maximum number of nodes that may join with this token.</summary>
     public int Count { get; init; } = 1;
 
-    /// <summary>The number of nodes that the token has admitted.</summary>
+    /// <summary>The number of nodes that have joined with this token.</summary>
     public int Uses { get; init; }
 
     /// <summary>The last node that used the token, or empty if it is unused.</summary>
@@ -36,7 +36,7 @@ public sealed record Token
     /// </summary>
     public ByteString UsedKeyHash { get; init; } = ByteString.Empty;
 
-    /// <summary>Whether the token has admitted as many nodes as it may.</summary>
+    /// <summary>Whether the maximum number of nodes has already joined with this token.</summary>
     public bool IsUsed => Uses >= Count;
 
     /// <summary>

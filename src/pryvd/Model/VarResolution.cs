@@ -3,7 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Resolves the variables that a component sees on a node. The order of precedence is action, component, node, group, cluster.
+/// Resolves the variables that a component sees on a node. From highest to lowest precedence, values come from a single action's
+/// arguments, the component, the node, the node's group and the cluster.
 /// </summary>
 public static class VarResolution
 {
@@ -31,7 +32,10 @@ public static class VarResolution
         return [.. byKey.Values.Select(stack => new ResolvedVar(stack[0], stack[1..]))];
     }
 
-    /// <summary>Returns the effective variable for a key. A clone falls back to the variables of its original.</summary>
+    /// <summary>
+    /// Returns the effective variable for a key. A cloned component falls back to the variables of the component that it was
+    /// cloned from.
+    /// </summary>
     public static ExtraVar? Find(ClusterState state, string node, string group, string component, string key)
     {
         component = Components.SpreadParts.OwnerOrSelf(state.Running, component);

@@ -37,7 +37,10 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
         return kinds != 0 ? kinds : string.CompareOrdinal(Name, other.Name);
     }
 
-    /// <summary>The text before the scope's name. For the cluster scope it is the entire text.</summary>
+    /// <summary>
+    /// The prefix of the scope's text form, such as <c>node/</c>. The cluster scope has no name, so its prefix is the entire
+    /// text.
+    /// </summary>
     public string Prefix =>
         Kind switch
         {

@@ -14,8 +14,8 @@ public static class HostsText
     /// Returns the hosts file text with pryvd's entries set to exactly these names. Other lines are left unchanged.
     /// </summary>
     /// <param name="owner">
-    /// For a container's hosts file, the private network; otherwise null. It identifies the entries that the container engine
-    /// wrote for this network, which lack pryvd's marker comment.
+    /// The private network if this is a container's hosts file, otherwise null. It is used to recognize the entries that the
+    /// container engine wrote for this network, because they lack the comment that marks pryvd's entries.
     /// </param>
     public static string Update(string text, IEnumerable<NetworkName> names, PrivateNetwork? owner = null)
     {

@@ -14,8 +14,8 @@ public sealed record InstancePort(InstanceId Instance, Node Node, PortSpec Port,
 public static class NetworkChecks
 {
     /// <summary>
-    /// Routes with a shorter prefix than this count as default routes. That includes the two routes with which some VPNs cover
-    /// the whole internet.
+    /// Routes with a prefix shorter than this count as default routes. This includes the pair of /1 routes that some VPNs use to
+    /// cover the whole internet.
     /// </summary>
     private const int MinPrefixBits = 8;
 
@@ -73,7 +73,7 @@ public static class NetworkChecks
         select assignment.Instance;
 
     /// <summary>Whether a route overlaps the range.</summary>
-    /// <param name="route">A destination with an optional prefix length, a space and an interface.</param>
+    /// <param name="route">A route in the form "DESTINATION INTERFACE". The destination may include a prefix length.</param>
     public static bool Overlaps(string range, string route)
     {
         var destination = route.Split(' ')[0].Split('/');

@@ -9,7 +9,9 @@ namespace Pryvd.Network;
 /// <param name="Spec">The component that the name resolves to.</param>
 public sealed record NetworkName(string Name, Ipv4 Address, ComponentSpec Spec)
 {
-    /// <summary>The part that the host name resolves to, or null for the whole component.</summary>
+    /// <summary>
+    /// The component's service (part) that the host name resolves to, or null if the name refers to the whole component.
+    /// </summary>
     public ComponentSpec? Part { get; init; }
 
     /// <summary>Whether the host name resolves to one specific instance.</summary>
@@ -33,7 +35,7 @@ public static class NetworkNames
     /// Returns the short host names that a container can resolve. These are the names of programs in other components that share
     /// a network with the container.
     /// </summary>
-    /// <param name="part">The container's part, or an empty string.</param>
+    /// <param name="part">The name of the service (part) that the container runs, or an empty string.</param>
     public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)
     {
         if (state.Running.Components.GetValueOrDefault(component)?.Spec is not { } own)
@@ -41,7 +43,8 @@ public static class NetworkNames
             return [];
         }
 
-        // A container that does not belong to a part, such as the 'release' hook's container, joins the networks of all parts.
+        // A container that is not one of the component's services (parts), such as the container of the 'release' hook, joins the
+        // networks of all parts.
         var found = own.PartProcesses.FirstOrDefault(item => item.Name == StandIns.OwnerOf(part)).Part;
         var processes = found is null ? own.ProcessSpecs : [found];
         var networks = processes.SelectMany(process => NetworksOf(own, process)).ToHashSet(StringComparer.Ordinal);
@@ -62,7 +65,10 @@ public static class NetworkNames
         );
     }
 
-    /// <summary>Returns the networks of a process. As in compose, all processes of a project share its default network.</summary>
+    /// <summary>
+    /// Returns the container networks that a process joins. As in compose, all processes of a project share the project's default
+    /// network.
+    /// </summary>
     private static IEnumerable<string> NetworksOf(ComponentSpec spec, ComponentSpec process) =>
         process.Networks.Append($"{(spec.Owner.Length > 0 ? spec.Owner : spec.Name)}_default");
 

@@ -34,7 +34,9 @@ public sealed record NetworkPlan(
         return targets is not null && targets.Allowed.Contains(target);
     }
 
-    /// <summary>Whether switching from the earlier plan to this one may require resetting existing connections.</summary>
+    /// <summary>
+    /// Whether switching from the earlier network configuration to this one may require resetting existing connections.
+    /// </summary>
     public bool Revokes(NetworkPlan earlier) =>
         earlier.Services.Any(item =>
             Services.TryGetValue(item.Key, out var now) ? !now.AllowsAll(item.Value) : item.Value.Allowed.Length > 0
@@ -73,7 +75,7 @@ public readonly record struct TableElement(string Set, string Key, string Value 
 /// <param name="Bind">The address on which instances listen, or null if it is not an IPv4 address.</param>
 public sealed record LocalNetwork(NodeId Node, Ipv4? Bind)
 {
-    /// <summary>The address of each running container part in the network of its instance.</summary>
+    /// <summary>The IP address of each running container within its instance's network.</summary>
     public IReadOnlyDictionary<InstanceId, Ipv4> Containers { get; init; } = new Dictionary<InstanceId, Ipv4>();
 
     /// <summary>The names of the bridge interfaces that container engines have created.</summary>

@@ -31,7 +31,7 @@ public sealed class NetworkPlanner
         /// <summary>The instance should be running, but is still starting or fails its health checks.</summary>
         Unhealthy,
 
-        /// <summary>It only keeps the connections that it has.</summary>
+        /// <summary>The instance gets no new connections, but its existing connections continue.</summary>
         Leaving,
     }
 
@@ -102,8 +102,8 @@ public sealed class NetworkPlanner
         var parts = spec.Parts.Select(part => DeclarePart(spec, part)).ToList();
         foreach (var assignment in _state.Running.Assignments.ForComponent(spec.Name))
         {
-            // Allow connections to unhealthy instances unless the component is replicated. Members of a clustered program must
-            // reach each other before any of them can become healthy.
+            // Allow connections to unhealthy instances, unless the component has a primary and followers. Instances that form
+            // their own cluster must be able to reach each other before any of them can become healthy.
             var worst = spec.IsReplicated ? Readiness.Unconfirmed : Readiness.Unhealthy;
             var instance = Declare(AddressKeys.Instance(assignment.Instance), ports, worst);
             var containers = AddContainers(assignment);
@@ -132,11 +132,13 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Registers the service address of a part. The part receives connections even if another part makes the instance unhealthy,
-    /// because the cluster tracks health only per instance.
+    /// Registers the stable address of one service (part) of a component. The part receives connections even if its instance is
+    /// unhealthy. The cluster tracks health only per instance, so another part may be the cause.
     /// </summary>
-    /// <returns>The part whose container owns the address, and the candidate targets, either for all ports or for each declared
-    /// port.</returns>
+    /// <returns>
+    /// The name of the service (part) whose container owns the address, and the possible forwarding targets. The targets apply
+    /// either to all ports or to each declared port.
+    /// </returns>
     private (string Container, Candidates? AllPorts, List<(string, Candidates)> Declared) DeclarePart(
         ComponentSpec spec,
         ComponentSpec part
@@ -208,7 +210,8 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Adds routes for the addresses of an instance's containers. Returns the address at which this node reaches each part.
+    /// Adds routes for the addresses of an instance's containers. Returns the address at which this node reaches each of the
+    /// instance's services (parts).
     /// </summary>
     private Dictionary<string, Ipv4> AddContainers(Assignment assignment)
     {
@@ -262,8 +265,8 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Blocks outside access to this node's private ports, and forwards traffic from the node's private address to the address on
-    /// which programs listen.
+    /// Blocks outside access to the cluster-internal ports on this node. Also forwards traffic from the node's private network
+    /// address to the address on which programs listen.
     /// </summary>
     private void AddOwnPorts()
     {

@@ -8,11 +8,13 @@ public static class ServicePorts
     private const int Http = 80;
 
     /// <summary>
-    /// Returns each port with its number at the component's stable address. Ports without a number in the component file are
-    /// omitted, except that the first of them that a route uses gets number 80. If two ports have the same number, the first
-    /// wins.
+    /// Returns each port with the number that it has at the component's stable address. Ports without a number in the component
+    /// file are omitted, with one exception: the first such port that a route uses gets number 80. If two ports have the same
+    /// number, the first wins.
     /// </summary>
-    /// <param name="part">Only the ports of this part, or null for all.</param>
+    /// <param name="part">
+    /// The name of the service (part) whose ports are returned, or null for all ports of the component.
+    /// </param>
     public static IEnumerable<(PortSpec Port, int Number)> For(ComponentSpec spec, string? part = null)
     {
         var ports = spec.Ports.Where(port => !port.IsLocal && port.Address.Length == 0 && (part is null || port.Part == part));
@@ -24,7 +26,7 @@ public static class ServicePorts
     }
 
     /// <summary>
-    /// Whether all ports of the part's address are forwarded to its container, rather than only the declared ports.
+    /// Whether all ports at the address of a service (part) are forwarded to its container, rather than only the declared ports.
     /// </summary>
     public static bool HasAllPorts(ComponentSpec part) =>
         part is { Image: not null, Network: not (PartNetwork.Node or PartNetwork.None) };

@@ -12,8 +12,8 @@ namespace Pryvd.Notify;
 internal static class IncidentPlanner
 {
     /// <summary>
-    /// Maximum number of open incidents. Further alerts are still shown and sent, but not recorded. The remaining capacity is
-    /// reserved for data-loss incidents.
+    /// Maximum number of unresolved alerts that are recorded as incidents. Further alerts are still shown and sent, but not
+    /// recorded. The remaining capacity is reserved for data-loss incidents.
     /// </summary>
     private const int MaxOpen = Incident.MaxCount / 2;
 
@@ -22,7 +22,10 @@ internal static class IncidentPlanner
 
     private static readonly TimeSpan Retention = TimeSpan.FromDays(30);
 
-    /// <summary>A leader stops trying to record the outage before its election after this time.</summary>
+    /// <summary>
+    /// A new leader records the leaderless period before its election as an incident. It stops trying once that period ended
+    /// longer ago than this.
+    /// </summary>
     private static readonly TimeSpan MaxOutageAge = TimeSpan.FromHours(1);
 
     public static readonly string LeaderOutageKey = LeaderOutage("").Key;
@@ -100,7 +103,10 @@ internal static class IncidentPlanner
             || name == Notice.TopicOf(incident.Key);
     }
 
-    /// <summary>Returns null if the outage is already recorded. Its times vary slightly from call to call.</summary>
+    /// <summary>
+    /// Creates the incident for a period in which the cluster had no leader. Returns null if the period is too old or is already
+    /// recorded. The period's estimated times vary slightly between calls, so they are not compared exactly.
+    /// </summary>
     private static Incident? ToIncident(ClusterState state, (long SinceMs, long EndedMs) outage, long nowMs)
     {
         var middleMs = (outage.SinceMs + outage.EndedMs) / 2;

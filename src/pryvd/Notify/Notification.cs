@@ -15,12 +15,14 @@ internal sealed record Notification(
     int StillFiring
 )
 {
-    /// <summary>Alerts beyond this limit are only counted.</summary>
+    /// <summary>
+    /// Maximum number of alerts listed in one section of a message. For further alerts, only their number is shown.
+    /// </summary>
     private const int MaxLinesPerSection = 20;
 
     private const int MaxTitleLength = 120;
 
-    /// <summary>Creates the message that a receiver test sends.</summary>
+    /// <summary>Creates the message that is sent when an operator tests a notification receiver.</summary>
     public static Notification Test(string cluster, string node) =>
         new(cluster, [], [], 0)
         {

@@ -4,18 +4,22 @@ using Pryvd.Model.Receivers;
 namespace Pryvd.Notify;
 
 /// <summary>
-/// Decides what to send to one receiver, and when. Simultaneous alerts are batched into one message, and the delay between
-/// messages doubles while they keep coming. Critical alerts do not wait for that delay. The recorded state survives a change of
-/// leader.
+/// Decides which notifications to send to one receiver, and when. Simultaneous alerts are batched into one message. The delay
+/// between messages doubles as long as new alerts keep arriving, but critical alerts are not delayed. The state is recorded in
+/// the cluster, so it survives a change of leader.
 /// </summary>
 /// <param name="recorded">The state recorded by this leader or a previous one.</param>
-/// <param name="incidents">The recorded incidents, the oldest first. They describe the alerts that a previous leader saw.</param>
+/// <param name="incidents">
+/// The recorded incidents, oldest first. They provide the details of alerts that began under a previous leader.
+/// </param>
 internal sealed class NotificationScheduler(NotificationState recorded, IEnumerable<Incident> incidents)
 {
-    /// <summary>Alerts that begin within this time are sent in one message.</summary>
+    /// <summary>Alerts that begin within this time of each other are sent in one message.</summary>
     public static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(10);
 
-    /// <summary>Minimum time between two attempts to send critical alerts, so that a large outage causes no flood.</summary>
+    /// <summary>
+    /// Minimum time between two attempts to send critical alerts, so that a large outage does not flood the receiver.
+    /// </summary>
     public static readonly TimeSpan UrgentInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>The initial and maximum delay between two messages. The delay resets after an hour without a message.</summary>
@@ -23,7 +27,10 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     public const int MaxDelayMs = 15 * 60_000;
     private const long DelayResetMs = 60 * 60_000;
 
-    /// <summary>Changes that have not been sent yet are recorded after this time, and at most this often.</summary>
+    /// <summary>
+    /// Alert changes that have not been sent yet are saved in the cluster state after this time. This is also the minimum
+    /// interval between such saves.
+    /// </summary>
     public static readonly TimeSpan RecordInterval = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromSeconds(10);
@@ -32,7 +39,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// <summary>Number of failed deliveries before an error is reported. A single failure may be transient.</summary>
     private const int FailuresBeforeError = 2;
 
-    /// <summary>Each open alert at its worst, by key.</summary>
+    /// <summary>For each unresolved alert, the version of the alert with the highest severity so far, by alert key.</summary>
     private readonly Dictionary<string, Notice> _worst = incidents
         .Reverse()
         .Where(incident => recorded.Open.ContainsKey(incident.Key))
@@ -41,10 +48,16 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         .DistinctBy(notice => notice.Key)
         .ToDictionary(notice => notice.Key, StringComparer.Ordinal);
 
-    /// <summary>When each resolved alert ended, by key, until its resolution is sent.</summary>
+    /// <summary>
+    /// The end time of each resolved alert, by alert key. An entry is kept until the receiver has been told that the alert
+    /// resolved.
+    /// </summary>
     private Dictionary<string, long> _endedMs = [];
 
-    /// <summary>Outages of the leader that ended until this cluster time have been sent, or are waiting to be sent.</summary>
+    /// <summary>
+    /// Periods without a leader that ended at or before this cluster time have already been reported to the receiver or are
+    /// queued.
+    /// </summary>
     private long _outagesUntilMs = recorded.SentMs;
 
     private TimeSpan _nextUrgentTry;
@@ -58,12 +71,12 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     public NotificationState Current { get; private set; } = recorded;
 
     /// <summary>
-    /// Returns the message to send now, or null. It also records new alerts, so it must be called even while the receiver is
-    /// unreachable.
+    /// Returns the message to send now, or null. This method also tracks new alerts, so it must be called even while the receiver
+    /// is unreachable.
     /// </summary>
     /// <param name="cluster">Name of the cluster.</param>
     /// <param name="tracker">The current alerts.</param>
-    /// <param name="wants">Returns true if a notice passes the receiver's filters.</param>
+    /// <param name="wants">Returns true if an alert passes the receiver's filters.</param>
     /// <param name="isSilenced">Returns true if the alert with a key is silenced. Neither its start nor its resolution is sent
     /// until the silence ends.</param>
     /// <param name="at">Monotonic time.</param>
@@ -116,7 +129,10 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         return MayTry(at) && !IsThrottled(nowMs) ? notification : null;
     }
 
-    /// <summary>Queues the recorded periods without a leader, which no node could report while they lasted.</summary>
+    /// <summary>
+    /// Queues notifications about recorded periods in which the cluster had no leader. Only a leader sends notifications, so
+    /// these periods could not be reported while they lasted.
+    /// </summary>
     public void AddLeaderOutages(IEnumerable<Incident> recordedIncidents, Func<Notice, bool> wants)
     {
         foreach (var outage in recordedIncidents.Where(incident => incident.Code == AlertCode.NoLeader.Name))
@@ -126,7 +142,8 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
                 continue;
             }
 
-            // An earlier outage with the same key is sent first.
+            // Only one leaderless period can be queued at a time. If an earlier one is still queued, this one waits until the
+            // earlier one has been sent.
             if (Current.Open.TryGetValue(outage.Key, out var waiting) && waiting.SinceMs != outage.SinceMs)
             {
                 return;
@@ -160,7 +177,10 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         OnReachable();
     }
 
-    /// <summary>Keeps the rejection as an error until a mail reaches all recipients or the receiver's setting changes.</summary>
+    /// <summary>
+    /// Records that the mail server rejected some recipients. The error is kept until a mail reaches all recipients or the
+    /// receiver's setting changes.
+    /// </summary>
     public void OnRecipientsRejected(string reason) =>
         (Current, _isDue) = (Current with { Error = NotificationState.RejectedError(reason) }, true);
 
@@ -182,7 +202,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         }
     }
 
-    /// <summary>Returns the state to record now, or null.</summary>
+    /// <summary>Returns the notification state that must be saved in the cluster state now, or null if no save is due.</summary>
     public NotificationState? ToRecord(TimeSpan at)
     {
         _differsSince = Current.HasSameContent(_recorded) ? null : _differsSince ?? at;
@@ -217,7 +237,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
 
         foreach (var notice in tracker.Firing.Where(notice => open.ContainsKey(notice.Key) && !isSilenced(notice.Key)))
         {
-            // A warning that has become critical is sent again.
+            // If an alert's severity rises from warning to critical, notify the receiver again.
             if (!_worst.TryAdd(notice.Key, notice) && notice.IsCritical && !_worst[notice.Key].IsCritical)
             {
                 _worst[notice.Key] = notice;

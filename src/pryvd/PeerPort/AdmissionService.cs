@@ -13,7 +13,10 @@ internal sealed class AdmissionService(NodeHost host, LeaderCalls leader) : Admi
 {
     private const int MaxRequestBytes = 512 * 1024;
 
-    /// <summary>Anyone who can reach the port may call this, so the size of the forwarded request is limited.</summary>
+    /// <summary>
+    /// Handles a join request. Anyone who can reach the port may call this method, so the size of the request that is forwarded
+    /// to the leader is limited.
+    /// </summary>
     public override Task<AdmitReply> Admit(AdmitRequest request, ServerCallContext context)
     {
         if (!PeerProtocol.Supports(request.ProtocolVersion))

@@ -18,7 +18,10 @@ namespace Pryvd.PeerPort;
 /// </summary>
 internal sealed class ForwardedCallHandler : ILinkHandler
 {
-    /// <summary>Maximum number of concurrent calls from one node. Further calls wait in the connection.</summary>
+    /// <summary>
+    /// Maximum number of concurrent calls from one node. Further calls are not read from the connection until a running call
+    /// finishes.
+    /// </summary>
     private const int MaxRunning = 4096;
 
     /// <summary>
@@ -137,7 +140,8 @@ internal sealed class ForwardedCallHandler : ILinkHandler
 
     /// <summary>
     /// Checks that the calling node may send the request. A node may send status reports only for itself. Only voters may forward
-    /// another node's certificate renewal or rejoin request; they hold the CA key anyway.
+    /// another node's request to renew its certificate or to rejoin. Voters are trusted with this because they already hold the
+    /// CA key.
     /// </summary>
     private void Authorize(ForwardRequest request, string node)
     {

@@ -23,12 +23,12 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     private const int MaxOpeningBytes = 1024;
 
     /// <summary>
-    /// Maximum number of standbys listed in a reply. Each entry is under 100 bytes, so the list fills at most half of the maximum
-    /// reply size.
+    /// Maximum number of standby copies listed in a reply to a peer. Each list entry is under 100 bytes, so the list fills at
+    /// most half of the maximum reply size.
     /// </summary>
     private const int MaxStandbys = LinkRecords.MaxAnswerBytes / 200;
 
-    /// <summary>The peer must identify itself promptly after opening a link.</summary>
+    /// <summary>How long a peer may take to identify itself after opening a connection.</summary>
     private static readonly TimeSpan OpeningTimeout = TimeSpan.FromSeconds(10);
 
     public async Task ReceiveAsync(CancellationToken closed)
@@ -105,8 +105,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Answers the query that a peer sends at startup. A peer that uses this node's id but is a different process is reported as
-    /// a clone of this machine, unless the peer is in a later cluster epoch.
+    /// Answers the query that a peer sends when it starts. If the peer is another process that uses this node's id, the peer is
+    /// reported as a clone of this machine. A peer in a later cluster epoch is not treated as a clone.
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
@@ -139,7 +139,9 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         };
     }
 
-    /// <summary>Returns the snapshot time of each standby that this node stores for instances of the given node.</summary>
+    /// <summary>
+    /// Returns the snapshot times of the standby copies that this node stores for the instances that run on the given node.
+    /// </summary>
     private Dictionary<string, long> StandbysOf(NodeId home, ClusterSession session)
     {
         var (running, self) = (session.Store.Read().State.Running, new NodeId(session.NodeId));

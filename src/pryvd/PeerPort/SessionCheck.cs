@@ -10,7 +10,7 @@ namespace Pryvd.PeerPort;
 internal static class SessionCheck
 {
     /// <param name="host">
-    /// This node. It stops taking part in the cluster if the peer shows that a later epoch has started.
+    /// The local node, which stops taking part in the cluster if the peer shows that a later cluster epoch has started.
     /// </param>
     /// <param name="session">This node's session.</param>
     /// <param name="node">The peer's id.</param>

@@ -5,7 +5,9 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>The receiving end of a stream, which connects the caller to a process on this node.</summary>
+/// <summary>
+/// The server side of a connection that carries one data stream between the calling node and a process on this node.
+/// </summary>
 internal sealed class StreamLink(StreamServer streams, PeerAccess access, ConnectionContext connection) : ILinkHandler
 {
     private readonly Stream _input = connection.Transport.Input.AsStream(leaveOpen: true);

@@ -9,8 +9,8 @@ using Pryvd.Peers.Links;
 namespace Pryvd.Peers;
 
 /// <summary>
-/// Forwards calls to one node over one link. If the link breaks, all pending calls fail, and their callers retry with the same
-/// request id.
+/// Forwards calls to one node over one connection. If the connection breaks, all pending calls fail, and their callers retry with
+/// the same request id.
 /// </summary>
 internal sealed class ForwardLink : IDisposable
 {

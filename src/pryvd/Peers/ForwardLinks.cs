@@ -3,7 +3,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Peers;
 
-/// <summary>Holds the link to the leader, and replaces it when the leader changes or the link breaks.</summary>
+/// <summary>Holds the connection to the leader, and replaces it when the leader changes or the connection breaks.</summary>
 public sealed class ForwardLinks(PeerChannels channels) : IDisposable
 {
     private readonly Lock _gate = new();

@@ -56,7 +56,7 @@ public sealed class PeerNotices
 
     /// <param name="StartedAt">The start of the current series of failed attempts.</param>
     /// <param name="LastAttemptAt">The time of the last attempt.</param>
-    /// <param name="Reported">The error that was last reported.</param>
+    /// <param name="Reported">The error that was last reported for this peer.</param>
     private sealed record Outage(PeerNotice Notice, long StartedAt, long LastAttemptAt, PeerNotice? Reported);
 }
 

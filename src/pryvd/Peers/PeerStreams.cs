@@ -4,7 +4,7 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.Peers;
 
-/// <summary>Opens streams to another node. Each uses its own connection, which is closed when the call ends.</summary>
+/// <summary>Opens streams to another node. Each stream uses its own connection, which is closed when the call ends.</summary>
 internal sealed class PeerStreams(Func<CancellationToken, Task<OpenLink>> dial) : ProgramStreams.ProgramStreamsClient
 {
     public override AsyncDuplexStreamingCall<StreamPiece, StreamPiece> Join(CallOptions options)

@@ -1,6 +1,6 @@
 namespace Pryvd.Planning;
 
-/// <summary>The action that a plan takes for an instance. Each instance is in exactly one bucket.</summary>
+/// <summary>The action that a plan takes for an instance. Each instance gets exactly one of these actions.</summary>
 public enum Bucket
 {
     /// <summary>The instance is in its desired state.</summary>
@@ -35,7 +35,7 @@ public enum Bucket
     /// <summary>The instance is stopped and should run again.</summary>
     Start,
 
-    /// <summary>The instance runs an older spec.</summary>
+    /// <summary>The instance runs an older version of its component's specification and must be updated.</summary>
     Update,
 
     /// <summary>The instance must wait, because its data is on a node that is unavailable or draining.</summary>

@@ -62,8 +62,8 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Classifies an instance as waiting because a job has locked it. If the instance needs another action in the meantime, the
-    /// job itself detects this and ends, which releases the lock.
+    /// Classifies an instance as waiting because a job has locked it. The planner does not interrupt the job. If the instance
+    /// needs another action, the job detects this itself and ends, which releases the lock.
     /// </summary>
     private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) =>
         item with
@@ -418,7 +418,7 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Returns the instance with the given planned action (bucket) if it has stopped, and with the action Wait otherwise.
+    /// If the instance has stopped, returns it classified with the given action. Otherwise returns it classified as waiting.
     /// </summary>
     public static ClassifiedInstance WhenStopped(
         PlanInput input,
@@ -438,7 +438,8 @@ internal static class Buckets
             );
 
     /// <summary>
-    /// Returns a Wait classification while the primary may still be running, or null once the primary is certain to have stopped.
+    /// Classifies the instance as waiting while the primary may still be running. Returns null once the primary is certain to
+    /// have stopped.
     /// </summary>
     public static ClassifiedInstance? WaitUntilFenced(PlanInput input, ClassifiedInstance primary, string reason)
     {

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>An instance with its planned action (bucket) and the reason for that action.</summary>
-/// <param name="ByTime">Whether the instance waits only for time to pass.</param>
+/// <param name="ByTime">Whether the instance's wait ends by itself after a certain time.</param>
 internal sealed record ClassifiedInstance(
     InstanceId Instance,
     Component Component,

@@ -6,13 +6,13 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Enforces the order of update steps for components with <c>rollback: data</c>. First the standby catches up and the instance
-/// stops. Then the standby node stores a pre-update snapshot, and the new version starts. <see cref="DataRollbackScheduler"/>
-/// restores the snapshot after a rollback.
+/// Enforces the order of update steps for components with <c>rollback: data</c>. First the instance's standby copy is brought up
+/// to date and the instance stops. Then the node with the standby copy stores a snapshot of the data, and the new version starts.
+/// If the update is rolled back, <see cref="DataRollbackScheduler"/> restores that snapshot.
 /// </summary>
 internal static class DataGates
 {
-    /// <summary>Records the pre-update snapshots that standby nodes have reported.</summary>
+    /// <summary>Records the snapshots that standby nodes have reported taking of instances' data before an update.</summary>
     public static void RecordCopies(PlanBuilder builder)
     {
         foreach (var item in builder.Instances)
@@ -101,8 +101,8 @@ internal static class DataGates
         const string reason = "the instance's data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
-            // If the running version has no standby but the new version needs one, do not wait. The standby is created from
-            // scratch after the instance stops.
+            // Do not wait for a standby copy if only the new version needs one. In that case the standby is created from scratch
+            // after the instance stops.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of the instance yet";
@@ -125,8 +125,9 @@ internal static class DataGates
     }
 
     /// <summary>
-    /// Returns the update progress of an instance that was stopped for its pre-update snapshot, or null for other instances. The
-    /// instance counts as unavailable, and the update fails if the snapshot is not taken before the deadline.
+    /// Returns the update progress of an instance that was stopped so that its data can be snapshotted before the update. Returns
+    /// null for other instances. The stopped instance counts as unavailable, and the update fails if the snapshot is not taken
+    /// before the deadline.
     /// </summary>
     public static Trial? TrialOf(PlanInput input, ClassifiedInstance item)
     {

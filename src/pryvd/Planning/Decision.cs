@@ -15,7 +15,7 @@ public enum DecisionAction
     /// <summary>Restarts the instance on its node.</summary>
     Restart,
 
-    /// <summary>Verifies the instance's version on its node.</summary>
+    /// <summary>Runs the update's verification step on the instance, to test the new version.</summary>
     Verify,
 
     /// <summary>Makes the replica the primary, and the previous primary a follower.</summary>
@@ -46,7 +46,7 @@ public enum DecisionAction
     CopyKept,
 
     /// <summary>
-    /// Records that the standby on the new standby node is complete, so the previous standby is no longer needed.
+    /// Records that an instance's standby copy on a new node is complete, so the copy on the previous node is no longer needed.
     /// </summary>
     StandbyReady,
 }
@@ -64,8 +64,8 @@ public sealed record Decision
     public required Bucket Bucket { get; init; }
 
     /// <summary>
-    /// For actions that place an instance or its standby, the chosen node; empty if the standby is removed. For other actions,
-    /// the instance's current node.
+    /// The node that the decision is about. For an action that places an instance or its standby copy, this is the chosen node,
+    /// or empty if the standby is removed. For other actions, this is the instance's current node.
     /// </summary>
     public required NodeId Node { get; init; }
 
@@ -88,7 +88,9 @@ public sealed record Decision
     /// <summary>The time of the pre-update snapshot, for the CopyKept action.</summary>
     public long CopySnapshotTimeMs { get; init; }
 
-    /// <summary>The primary, for Promote and for decisions about followers. Otherwise null.</summary>
+    /// <summary>
+    /// The assignment of the primary replica, if the decision promotes a replica or concerns a follower. Otherwise null.
+    /// </summary>
     public Assignment? Primary { get; init; }
 
     private static readonly IReadOnlyDictionary<string, int> NoPorts = new SortedDictionary<string, int>(StringComparer.Ordinal);

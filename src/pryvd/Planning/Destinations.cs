@@ -50,7 +50,8 @@ public static class Destinations
     }
 
     /// <summary>
-    /// Returns the standby node, which already stores most of the data, or null if the instance cannot be placed on that node.
+    /// Returns the node that stores the instance's standby copy, and therefore already has most of its data. Returns null if the
+    /// instance cannot be placed on that node.
     /// </summary>
     private static NodeId? UsableStandbyNode(PlanBuilder builder, Assignment assignment, ComponentSpec spec) =>
         assignment.Standby is { } standbyNode

@@ -80,9 +80,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     }
 
     /// <summary>
-    /// Places an instance that has lost its data folder but may still have a standby or replica. The standby's node is not
-    /// chosen, because an instance can fail over to its standby only from another node. A former primary must return to its
-    /// previous node to remain the primary.
+    /// Chooses a node for an instance that has lost its data folder but may still have a standby copy or a replica. The node with
+    /// the standby copy is never chosen, because failover works only if the instance is first assigned to a different node. A
+    /// former primary must return to its previous node to remain the primary.
     /// </summary>
     private Placement? WithoutHome(OrphanedHome orphaned, ComponentSpec spec)
     {

@@ -14,7 +14,7 @@ internal static class InstanceRebalancer
     /// <summary>Maximum number of instances per node that are considered for a move.</summary>
     private const int MaxCandidates = 10;
 
-    /// <summary>Returns the nodes that are low on resources, the worst first.</summary>
+    /// <summary>Returns the nodes that are low on resources, the most overloaded node first.</summary>
     public static IReadOnlyList<Node> OverloadedNodes(PlanInput input) =>
         [
             .. input

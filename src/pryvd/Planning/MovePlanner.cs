@@ -28,8 +28,10 @@ internal static class MovePlanner
         }
     }
 
-    /// <returns>Whether the instance is moving now or is being stopped for the move. Otherwise a wait reason was
-    /// recorded.</returns>
+    /// <returns>
+    /// True if the instance is moving now or is being stopped for the move. False if the instance must wait, in which case the
+    /// reason is added to the plan.
+    /// </returns>
     public static bool Move(PlanBuilder builder, ClassifiedInstance item)
     {
         var assignment = item.Assignment!;

@@ -33,7 +33,7 @@ internal sealed class NodeClass
         _classes.Add(this);
     }
 
-    /// <summary>Applies a change that may affect the node's sort position.</summary>
+    /// <summary>Applies a change to a node, and re-sorts the node in case its free capacity has changed.</summary>
     public void Change(NodeSlot slot, Action<NodeSlot> change)
     {
         _classes.Remove(this);

@@ -39,8 +39,8 @@ internal sealed class NodeSearch
             }
         }
 
-        // If this component runs extra copies of another component's part, count that component's instance too, because it runs
-        // the same part.
+        // This component may run extra replicas of one service (part) of another component. Count the other component's instances
+        // too, because they run the same service.
         foreach (var assignment in input.Running.Assignments.ForComponent(component.Spec.Owner))
         {
             if (pool.Find(assignment.Node) is { } slot)
@@ -111,8 +111,8 @@ internal sealed class NodeSearch
     }
 
     /// <summary>
-    /// Fast path that avoids scanning all failure domains. Considers only the node groups with the most free capacity. Returns
-    /// the best node that spreads the instances optimally, or null if there is none.
+    /// Searches only the node groups with the most free capacity, which is faster than scanning all failure domains. Returns the
+    /// best node in those groups that gives an optimal spread of the instances, or null if there is none.
     /// </summary>
     private Candidate? FastPathBest(InstanceId instance, int? parallel)
     {

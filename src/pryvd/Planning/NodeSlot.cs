@@ -69,7 +69,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
         }
     }
 
-    /// <summary>Changes the resources and ports of an instance.</summary>
+    /// <summary>Replaces the resources and ports that are reserved for an instance on this node.</summary>
     public void Replace(
         InstanceId instance,
         Resources before,

@@ -52,7 +52,7 @@ internal static class PerNodePlanner
         }
     }
 
-    /// <summary>Returns the reason why an instance is not needed on its node, or null if it is needed.</summary>
+    /// <summary>Returns the reason why an instance is no longer needed on its node, or null if it is still needed.</summary>
     public static string? WhySurplus(PlanInput input, Component component, Assignment assignment)
     {
         if (input.State.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)

@@ -14,10 +14,13 @@ public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason,
 /// The decisions to apply now, in order, and the instances that must wait. The same input always produces the same plan.
 /// </summary>
 /// <param name="Waits">The waiting instances, sorted by instance id.</param>
-/// <param name="ByTime">Whether any instance waits only for time to pass.</param>
+/// <param name="ByTime">Whether any instance has a wait that ends by itself after a certain time.</param>
 public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanWait> Waits, bool ByTime)
 {
-    /// <summary>Update steps, which are applied after the decisions.</summary>
+    /// <summary>
+    /// The steps in the updates of whole components, such as finishing or rolling back an update. These steps are applied after
+    /// the decisions about individual instances.
+    /// </summary>
     public IReadOnlyList<UpdateStep> Steps { get; init; } = [];
 
     /// <summary>
@@ -39,7 +42,7 @@ public enum UpdateAction
     /// <summary>Every instance that can be updated has the new version and is healthy.</summary>
     Finish,
 
-    /// <summary>The new version failed, and an earlier one is restored.</summary>
+    /// <summary>The new version failed, so the component is rolled back to an earlier version.</summary>
     RollBack,
 }
 

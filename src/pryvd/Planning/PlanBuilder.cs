@@ -134,7 +134,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Records the pre-update snapshot on the standby node, unless the plan already contains a decision for the instance.
+    /// Adds a decision to record that the standby node has a snapshot of the instance's data from before the update. Does nothing
+    /// if the plan already contains a decision for the instance.
     /// </summary>
     public void RecordCopy(ClassifiedInstance item, NodeId node, long snapshotTimeMs)
     {
@@ -157,7 +158,10 @@ internal sealed class PlanBuilder
 
     public IEnumerable<ClassifiedInstance> InstancesOf(Component component) => _byComponent[component.Name];
 
-    /// <summary>Records a wait and returns true if another instance must run the new version's 'release' hook first.</summary>
+    /// <summary>
+    /// Returns true if this instance must wait until another instance has run the new version's 'release' hook. The reason for
+    /// waiting is added to the plan.
+    /// </summary>
     public bool AwaitsRelease(ClassifiedInstance item)
     {
         if (!item.Component.IsReleasePending)
@@ -183,8 +187,9 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Returns true, and records the wait reason, if an extra copy of a part must wait for the component's main instance. The
-    /// main instance runs the parts that the copy depends on, such as a database and its migration.
+    /// Returns true if the instance is an extra replica of one service (part) and must wait until the main instance is healthy.
+    /// The main instance runs the services that the replica depends on, such as a database. The reason for waiting is added to
+    /// the plan.
     /// </summary>
     private bool AwaitsOwner(ClassifiedInstance item)
     {
@@ -233,8 +238,8 @@ internal sealed class PlanBuilder
 
         if (search.Best(item.Instance, parallel) is not { } best || search.Assign(best, item.Instance) is not { } ports)
         {
-            // Cache the failure for instances with the same requirements. No capacity is freed while a plan is built, so they
-            // would find no node either.
+            // Remember that no node was found, and reuse this result for instances with the same requirements. No capacity is
+            // freed while a plan is built, so a new search would fail too.
             _misses[key] = miss = (
                 search.WhyNone(item.Instance, parallel),
                 !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item))

@@ -16,8 +16,8 @@ public sealed record PlanInput
     public required TimeSpan Now { get; init; }
 
     /// <summary>
-    /// The cluster state in this input includes everything that was committed before this time. Lease expiry is evaluated as of
-    /// this time.
+    /// The time as of which the cluster state in this input is known to be complete: it includes everything committed earlier.
+    /// The planner uses this time to decide whether a lease has expired.
     /// </summary>
     public required TimeSpan FreshAsOf { get; init; }
 
@@ -64,8 +64,8 @@ public sealed record PlanInput
         var copy = assignment.Standby is { } standbyNode ? ReportedBy(standbyNode) : null;
         if (copy is not null && copy.Term != assignment.History.StandbyTerm)
         {
-            // Ignore standby data that was synced before this node last became the standby node. That data is outdated, because
-            // other nodes have since stored newer standbys of the instance.
+            // Ignore a standby copy that this node stored during an earlier period as the instance's standby node. That copy is
+            // outdated, because other nodes have stored newer copies since then.
             copy = new StandbyCopy(0, 0, copy.Error) { Term = assignment.History.StandbyTerm };
         }
 

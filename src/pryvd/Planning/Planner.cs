@@ -4,7 +4,7 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Compares the desired state with the actual state and decides which changes to make now. The same input always produces the
-/// same plan. After a plan has been applied, the next plan is empty.
+/// same plan. Planning again right after a plan has been applied produces an empty plan.
 /// </summary>
 public static class Planner
 {

@@ -133,8 +133,8 @@ internal static class PrimaryFailover
     }
 
     /// <summary>
-    /// Promotes the chosen replica. If its node has missed recent status reports, first waits until the node is known to be alive
-    /// or dead.
+    /// Promotes the chosen replica to primary. If the replica's node has missed recent status reports, the promotion waits until
+    /// that node is known to be alive or dead.
     /// </summary>
     private static IEnumerable<ClassifiedInstance> TakeOver(
         PlanInput input,

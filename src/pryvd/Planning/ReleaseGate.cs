@@ -49,8 +49,8 @@ internal static class ReleaseGate
     }
 
     /// <summary>
-    /// Whether the component's 'release' hook has yet to succeed. The hook counts as successful once an instance is healthy with
-    /// the new version.
+    /// Whether the component's 'release' hook has not succeeded yet. The hook counts as successful once an instance is healthy
+    /// with the new version.
     /// </summary>
     private static bool IsReleasing(PlanInput input, Component component) =>
         component is { Update.IsTrial: true, Stopped: false, Deleting: false }

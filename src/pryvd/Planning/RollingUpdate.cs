@@ -56,9 +56,9 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// Whether the follower's update must wait because the follower may soon replace its primary. This happens when a lower
-    /// replica count removes the primary. A restarting follower could not take over, and the new version would appear to have
-    /// failed.
+    /// Whether a follower's update must wait because the follower may soon become the primary. This happens when the replica
+    /// count is lowered and the current primary is removed. If the follower were restarting for its update at that moment, it
+    /// could not take over, and the new version would appear to have failed.
     /// </summary>
     private static bool IsAboutToTakeOver(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -134,8 +134,8 @@ internal static class RollingUpdate
             running.ForEach(item => builder.Wait(item with { ByTime = gate.ByTime }, $"{item.Reason}; {gate.Reason}"));
         }
 
-        // Record a wait for each updated instance whose health is still being checked. Without a recorded wait, the leader would
-        // not run the planner again soon.
+        // Add each updated instance whose health is still being checked to the plan's waiting instances. The leader runs the
+        // planner again soon only if the plan has something to wait for.
         trials
             .Where(trial =>
                 trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
@@ -165,7 +165,7 @@ internal static class RollingUpdate
         }
     }
 
-    /// <summary>Updates the next batch of instances and records a wait for the rest.</summary>
+    /// <summary>Updates the next batch of instances, and lists the remaining instances in the plan as waiting.</summary>
     /// <returns>The number of instances updated.</returns>
     private static int UpdateNext(PlanBuilder builder, List<ClassifiedInstance> running, int free)
     {
@@ -197,8 +197,8 @@ internal static class RollingUpdate
                 or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
 
     /// <summary>
-    /// Applies the new spec immediately if the instance needs no restart. Changed health checks are an exception and are rolled
-    /// out gradually, because a wrong check would stop all instances.
+    /// Applies the new spec immediately if the instance needs no restart. Changed health checks are an exception. They are rolled
+    /// out gradually, because one wrong check would otherwise stop all instances at once.
     /// </summary>
     private static bool TryUpdateInPlace(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -212,7 +212,8 @@ internal static class RollingUpdate
             return false;
         }
 
-        // Reassign the ports, because the new spec may add or remove the spare ports that start-first updates use.
+        // Reassign the instance's ports, because the new spec may add or remove spare ports. Spare ports are used by updates that
+        // start the new process before stopping the old one.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
             var reason = $"{item.Reason}, which runs the same process, so the instance is not restarted";
@@ -289,7 +290,10 @@ internal static class RollingUpdate
         return true;
     }
 
-    /// <summary>Reserves the ports and resources of the new spec. Records a wait and returns null if no port is left.</summary>
+    /// <summary>
+    /// Reserves the ports and resources that the instance needs for the new spec. If no port is left, lists the instance in the
+    /// plan as waiting and returns null.
+    /// </summary>
     private static SortedDictionary<string, int>? AssignPorts(PlanBuilder builder, ClassifiedInstance item, NodeSlot slot)
     {
         var (assignment, spec) = (item.Assignment!, item.Component.Spec);
@@ -320,7 +324,7 @@ internal static class RollingUpdate
             return DataGates.StopDelay(builder.Input, item.Component, assignment);
         }
 
-        // Until 0.6: the code below is needed only for clusters in which some nodes still run version 0.4.
+        // The code below can be removed in version 0.6. It is needed only for clusters in which some nodes still run version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
             const string copying = "the instance's data is first copied for a possible rollback";

@@ -26,7 +26,7 @@ internal sealed class Sites
 
     public IReadOnlyList<Site> All { get; }
 
-    /// <summary>The distinct values of each failure domain.</summary>
+    /// <summary>For each level of failure domain, such as the datacenter, the distinct values that the nodes have.</summary>
     public IReadOnlyList<string>[] Values { get; }
 
     public Site? Find(NodeClass nodes) => _byClass.GetValueOrDefault(nodes);

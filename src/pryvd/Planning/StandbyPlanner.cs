@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Chooses the standby node of each instance. Prefers a node that is in another failure domain and could run the instance. A
-/// standby moves only if its node is drained, is removed, or has been dead for longer than the failover delay. A standby never
-/// moves while the instance's own node is unavailable, because it may be the last copy of the data.
+/// Chooses the node that stores each instance's standby copy. Prefers a node that is in another failure domain and could run the
+/// instance. A standby moves only if its node is drained, is removed, or has been dead for longer than the failover delay. A
+/// standby never moves while the instance's own node is unavailable, because the standby may be the last copy of the data.
 /// </summary>
 internal static class StandbyPlanner
 {

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Names of states for use in sentences.</summary>
+/// <summary>Converts states to the words that describe them in messages.</summary>
 internal static class StateText
 {
     public static string Describe(InstanceState state) =>

@@ -3,7 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Looks up and matches node tags for placement. A node's datacenter, group and name are also treated as tags.</summary>
+/// <summary>
+/// Looks up node tags and matches them against placement constraints. A node's datacenter, group and name are also treated as
+/// tags.
+/// </summary>
 internal static class Tags
 {
     public const string Datacenter = "datacenter";

@@ -14,7 +14,7 @@ internal enum TrialResult
     Failed,
 }
 
-/// <summary>The update progress of an instance that runs the current version.</summary>
+/// <summary>The update progress of an instance that already runs the component's new version.</summary>
 /// <param name="Reason">What the update is waiting for, or what failed.</param>
 /// <param name="ByTime">True if the update is only waiting for a timer.</param>
 internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string Reason, bool ByTime = false)

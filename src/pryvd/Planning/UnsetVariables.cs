@@ -8,7 +8,9 @@ namespace Pryvd.Planning;
 internal static class UnsetVariables
 {
     /// <summary>Returns a wait reason for each instance that lacks a required variable.</summary>
-    /// <param name="input">The planner input, with the specs already applied.</param>
+    /// <param name="input">
+    /// The planner input, in which the given component specs are already applied to the cluster state.
+    /// </param>
     /// <param name="plan">The plan that assigns each instance to a node.</param>
     /// <param name="specs">The components to check.</param>
     public static IEnumerable<PlanWait> FindWaits(PlanInput input, Plan plan, IEnumerable<ComponentSpec> specs)

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>How many more instances may be updated now, or the reason why the update must wait.</summary>
-/// <param name="Reason">The reason if <paramref name="Free"/> is 0, otherwise empty.</param>
+/// <param name="Reason">The reason why the update must wait if <paramref name="Free"/> is 0. Otherwise empty.</param>
 /// <param name="ByTime">Whether the update is only waiting for a timer.</param>
 internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
 {

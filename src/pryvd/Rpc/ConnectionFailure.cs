@@ -12,8 +12,8 @@ public static class ConnectionFailure
         failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal && failure.Status.DebugException is not null;
 
     /// <summary>
-    /// Returns the cause of the connection failure, or the server's error message. The gRPC client's own message is a list of
-    /// exceptions.
+    /// Returns the cause of the connection failure, or the server's error message. The gRPC client's own message is not used,
+    /// because it is a hard-to-read list of exceptions.
     /// </summary>
     public static string Reason(RpcException failure) =>
         Is(failure)

@@ -3,8 +3,8 @@ using Grpc.Core;
 namespace Pryvd.Rpc;
 
 /// <summary>
-/// Creates the errors returned to API callers. Each says what happened, why, and what to do. The CLI maps their status codes to
-/// exit codes.
+/// Creates the errors returned to API callers. Each error says what happened, why, and what to do. The CLI maps the errors'
+/// status codes to exit codes.
 /// </summary>
 internal static class Errors
 {
@@ -17,7 +17,9 @@ internal static class Errors
         );
 
     /// <summary>Creates the "no leader" error, or a more specific error if this node was removed from the cluster.</summary>
-    /// <param name="denial">The message with which a peer rejected this node as removed, or null.</param>
+    /// <param name="denial">
+    /// The message in which a peer said that this node was removed from the cluster, or null if there is none.
+    /// </param>
     public static RpcException NoLeader(string what, string? denial) =>
         denial is not null
             ? new RpcException(

@@ -27,7 +27,9 @@ public static class GrpcTransport
     /// <summary>Creates a handler for HTTP/2 over a Unix socket. The host in the channel's address is ignored.</summary>
     public static SocketsHttpHandler UnixSocket(string path) => CreateHandler((_, cancel) => OpenAsync(path, cancel));
 
-    /// <summary>HTTP/2 over any stream that leads to a daemon's Unix socket. There is no connect timeout.</summary>
+    /// <summary>
+    /// Creates a handler for HTTP/2 over any stream that leads to a daemon's Unix socket. The handler has no connect timeout.
+    /// </summary>
     public static SocketsHttpHandler Over(Func<CancellationToken, ValueTask<Stream>> open)
     {
         var handler = CreateHandler((_, cancel) => open(cancel));
@@ -44,8 +46,8 @@ public static class GrpcTransport
         );
 
     /// <summary>
-    /// Mutual TLS 1.3. Both callbacks run at every handshake, so new connections use a renewed certificate or CA.
-    /// <paramref name="validateServer"/> is the only check of the server's identity.
+    /// Creates a handler for mutual TLS 1.3. Both callbacks run at every handshake, so new connections use a renewed certificate
+    /// or CA. <paramref name="validateServer"/> is the only check of the server's identity.
     /// </summary>
     public static SocketsHttpHandler MutualTls(
         Func<X509Certificate2> clientCertificate,

@@ -4,7 +4,7 @@ namespace Pryvd.Rpc
 {
     /// <summary>
     /// A request with an id that makes retries idempotent. Every generated message with a request_id field implements this
-    /// interface. The only exception is the reply that returns a newly created id.
+    /// interface, except for the reply message that returns a newly created id.
     /// </summary>
     internal interface IIdentifiedRequest
     {
@@ -15,7 +15,9 @@ namespace Pryvd.Rpc
     /// <summary>A request that starts an operation.</summary>
     internal interface IStartingRequest : IIdentifiedRequest
     {
-        /// <summary>The reason to record in the history; empty if none was given.</summary>
+        /// <summary>
+        /// The operator's reason for the operation, which is recorded in the history. Empty if no reason was given.
+        /// </summary>
         string Cause { get; }
     }
 }

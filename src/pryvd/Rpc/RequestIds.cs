@@ -57,7 +57,9 @@ internal static class RequestIds
         }
     }
 
-    /// <summary>Creates the command envelope for a request of <paramref name="actor"/>.</summary>
+    /// <summary>
+    /// Creates the envelope that wraps a command with its request id and its requester, <paramref name="actor"/>.
+    /// </summary>
     public static CommandEnvelope Envelope(string requestId, Model.Actor actor, string cause)
     {
         var envelope = new CommandEnvelope { Actor = ActorMessage.ToProto(actor), Cause = PrefixWithRemoteCaller(cause, actor) };

@@ -92,8 +92,8 @@ internal sealed record DnsReply(
 internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
 {
     /// <summary>
-    /// The TTL of all DNS records. An instance is removed from the routes one second before it is stopped, so cached records
-    /// expire in time.
+    /// The TTL of all DNS records. An instance is removed from DNS answers one second before it is stopped, so cached records
+    /// expire before the instance stops.
     /// </summary>
     public const int TtlSeconds = 1;
 

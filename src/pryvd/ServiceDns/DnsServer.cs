@@ -111,7 +111,7 @@ internal sealed class DnsServer : IAsyncDisposable
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
-            // Ignore the error. The client is unreachable, and will retry if it needs to.
+            // Ignore the error. The DNS client is unreachable, and will send its query again if it still needs an answer.
         }
         finally
         {

@@ -14,7 +14,7 @@ internal enum DnsType : ushort
     Any = 255,
 }
 
-/// <summary>DNS response codes. BadVersion requires EDNS.</summary>
+/// <summary>DNS response codes. The code BadVersion can be sent only with the EDNS extension.</summary>
 internal enum DnsResult
 {
     Ok = 0,

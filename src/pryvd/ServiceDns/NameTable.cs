@@ -7,8 +7,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.ServiceDns;
 
 /// <summary>
-/// All DNS names that the routes define, built from one version of the cluster state. Each host name of a route is a separate DNS
-/// zone.
+/// All DNS names that the components' routes define, built from one version of the cluster state. Each host name in a route is a
+/// separate DNS zone.
 /// </summary>
 internal sealed class NameTable
 {
@@ -26,7 +26,9 @@ internal sealed class NameTable
     /// </summary>
     private readonly FrozenSet<string> _emptyNonTerminals;
 
-    /// <summary>Maps each per-user host pattern to its component.</summary>
+    /// <summary>
+    /// For each wildcard host pattern that gives every user a host name, the component that the pattern belongs to.
+    /// </summary>
     private readonly Dictionary<string, string> _components = new(StringComparer.Ordinal);
     private readonly Dictionary<InstanceId, Entry> _homes = [];
     private readonly Func<string, string, InstanceId?> _homeOf;
@@ -66,8 +68,8 @@ internal sealed class NameTable
 
             if (HostPattern.IsPerUser(route.Host))
             {
-                // Take the component from the route's running instances if there are any. These instances still serve their old
-                // host names, even if the latest spec declares different names.
+                // If running instances serve this route, use their component. Running instances still serve their old host names,
+                // even if the latest spec declares different names.
                 if (
                     (
                         route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault()
@@ -203,7 +205,7 @@ internal sealed class NameTable
         return entry;
     }
 
-    /// <summary>The records of a name. If all are empty, the name exists but has no healthy instance.</summary>
+    /// <summary>The DNS records of one name. If there are no records, the name exists but has no healthy instance.</summary>
     internal sealed class Entry
     {
         public HashSet<IPAddress> Addresses { get; } = [];

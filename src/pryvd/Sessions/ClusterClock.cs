@@ -13,7 +13,9 @@ public sealed class ClusterClock
     private readonly TimeProvider _clock;
     private readonly long _started;
 
-    /// <summary>Offset of each node's clock from the local elapsed time, as of that node's last report.</summary>
+    /// <summary>
+    /// For each node, the difference between its clock and this node's monotonic clock, as of that node's last report.
+    /// </summary>
     private readonly ConcurrentDictionary<string, (long OffsetMs, TimeSpan HeardAt)> _others = new();
     private volatile ClusterTime _time;
 

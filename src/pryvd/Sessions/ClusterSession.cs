@@ -10,7 +10,10 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions;
 
-/// <summary>This node's participation in a cluster, as a member or an observer: its state and its connections to peers.</summary>
+/// <summary>
+/// This node's participation in a cluster, as a Raft member or an observer. Holds the node's copy of the cluster state and its
+/// connections to peers.
+/// </summary>
 public abstract class ClusterSession : IAsyncDisposable
 {
     private static readonly TimeSpan AddressTimeout = TimeSpan.FromMilliseconds(500);
@@ -70,7 +73,7 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public abstract Epoch Epoch { get; }
 
-    /// <summary>The Raft membership, as this node knows it.</summary>
+    /// <summary>The Raft membership according to this node's current knowledge.</summary>
     public abstract Configuration Configuration { get; }
 
     /// <summary>The leader, or null if it is unknown or is this node.</summary>
@@ -104,12 +107,12 @@ public abstract class ClusterSession : IAsyncDisposable
     public virtual TimeSpan DiskStallTime => TimeSpan.Zero;
 
     /// <summary>
-    /// Number of replication hops between this node and a Raft member: 0 on a member, null on an observer that has no upstream
-    /// node.
+    /// Number of replication hops between this node and a Raft member. This is 0 on a member. It is null on an observer (a node
+    /// without a Raft log) that currently has no node to replicate from.
     /// </summary>
     public abstract int? Depth { get; }
 
-    /// <summary>Whether observers may currently pull from this node.</summary>
+    /// <summary>Whether observers (nodes without a Raft log) may currently replicate the cluster state from this node.</summary>
     public abstract bool MayServe { get; }
 
     internal StoreStateMachine StateMachine { get; }
@@ -124,12 +127,15 @@ public abstract class ClusterSession : IAsyncDisposable
     /// </summary>
     public abstract Task<LogIndex?> ReadIndexAsync();
 
-    /// <summary>Proposes a command on this node. Only the leader accepts it, and the leader stamps it with the time.</summary>
+    /// <summary>
+    /// Proposes a command for the Raft log. The proposal is accepted only if this node is the leader, which adds a timestamp to
+    /// the command.
+    /// </summary>
     public abstract Task<ProposalResult> ProposeAsync(CommandEnvelope envelope);
 
     /// <summary>
     /// Returns the locally applied log entries after the given index. At least one entry is returned if any exist. Returns null
-    /// if the reader needs a snapshot instead.
+    /// if the entries are no longer available, in which case the caller needs a snapshot.
     /// </summary>
     public abstract IReadOnlyList<Entry>? ReadApplied(LogIndex after, int maxBytes);
 
@@ -163,7 +169,9 @@ public abstract class ClusterSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Detects this node's address again: the source address from which it connects to the members.</summary>
+    /// <summary>
+    /// Detects this node's address again. That address is the source address of the node's connections to the Raft members.
+    /// </summary>
     internal Task RefreshAddressAsync()
     {
         var others = Configuration is { IsEmpty: false } known ? known.All : Context.Peers.Read();

@@ -6,7 +6,8 @@ public sealed record DataFolder(string Path, string IdentityPath)
     public string LogPath => System.IO.Path.Combine(Path, "log");
 
     /// <summary>
-    /// Path of the marker file that an observer stores instead of a Raft log; see <see cref="Observer.ObserverMarker"/>.
+    /// Path of the file that identifies this node as an observer, which is a node without a Raft log; see
+    /// <see cref="Observer.ObserverMarker"/>.
     /// </summary>
     public string ObserverPath => System.IO.Path.Combine(Path, "observer");
 

@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Tracks whether other nodes have verified that this node's disk was not restored from an older image. The node cannot detect
-/// this alone, so the disk is unverified after every start. Until the disk is verified, instances with data do not start, and the
-/// records that show the disk's age are not updated.
+/// Tracks whether other nodes have verified that this node's disk was not restored from an older image. The node cannot detect a
+/// restore by itself, so the disk counts as unverified after every start. While the disk is unverified, instances with data do
+/// not start. The timestamps and counters that would reveal an old disk are not updated either.
 /// </summary>
 public sealed class DiskTrust
 {
@@ -26,7 +26,7 @@ public sealed class DiskTrust
     /// </summary>
     public bool IsGraceOver => _known.IsGraceOver;
 
-    /// <summary>Completes at the next change.</summary>
+    /// <summary>A task that completes when the disk's verification state next changes.</summary>
     public Task Changed => Volatile.Read(ref _changed).Task;
 
     public void Verify() => Change(known => known with { IsVerified = true, Released = [] });
@@ -40,8 +40,8 @@ public sealed class DiskTrust
     public void EndGrace() => Change(known => known with { IsGraceOver = true });
 
     /// <summary>
-    /// Allows one instance to start on an unverified disk. Called when the instance's standby is known to be no newer than the
-    /// data on this disk, or when an operator chose to use that data.
+    /// Allows one instance to start before the disk is verified. Called when the instance's standby copy is known to be no newer
+    /// than the data on this disk. Also called when an operator chooses to use the data on this disk.
     /// </summary>
     public void Release(InstanceId instance) => Change(known => known with { Released = known.Released.Add(instance) });
 

@@ -8,8 +8,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Tracks unexpected exceptions (bugs). An exception blocks only the task that threw it, and the task is retried. Otherwise one
-/// bad input, such as a component file, could crash each leader in turn.
+/// Tracks unexpected exceptions (bugs) in background tasks. Such an exception does not stop the daemon; only the task that threw
+/// it is retried. If the daemon stopped instead, one bad input, such as a component file, could crash each new leader in turn.
 /// </summary>
 public sealed class FaultTracker(ILogger logger, TimeProvider clock)
 {

@@ -33,8 +33,8 @@ internal static class HomesLastUsedFile
     }
 
     /// <summary>
-    /// Deletes the timestamp file after a failed update, because an outdated timestamp would make the disk look like an older
-    /// image.
+    /// Deletes the file that records when the disk was last used. Called if updating the file has failed, because an outdated
+    /// timestamp would make the disk appear to be restored from an older image.
     /// </summary>
     /// <returns>False if the deletion also failed.</returns>
     public static bool Forget(DataFolder folder)

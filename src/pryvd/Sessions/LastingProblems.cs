@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Turns the failures of background tasks into node warnings once they have lasted. A warning keeps its first description,
-/// because each change is written to the replicated log.
+/// Reports a background task as a node warning once the task has been failing for 15 seconds. The text of a warning is not
+/// updated afterwards, because every change would be written to the replicated log.
 /// </summary>
 public sealed class LastingProblems(TimeProvider clock)
 {

@@ -1,28 +1,38 @@
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Measures how long the cluster was without a leader, so that the next leader can report the outage afterwards. A member that
-/// hears no leader may only be cut off itself. Therefore an absence counts only if it ends with an election.
+/// Measures how long the cluster was without a leader, so that the next leader can report the outage. If this member hears from
+/// no leader, the cause may be just its own network connection. A period without a leader therefore counts as an outage only if
+/// it ends with an election.
 /// </summary>
 public sealed class LeaderAbsence(TimeProvider clock)
 {
-    /// <summary>Shorter absences are ordinary elections.</summary>
+    /// <summary>Minimum time without a leader that counts as an outage. Shorter periods are normal during an election.</summary>
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(20);
 
-    /// <summary>The time within which every running member reports to a new leader, even with the longest dead timeout.</summary>
+    /// <summary>
+    /// Maximum time that a running member needs to send its first report to a new leader. This holds even if the timeout for
+    /// declaring a node dead is set to its maximum.
+    /// </summary>
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     private long _lastSeenAt = clock.GetTimestamp();
     private bool _hasSeenLeader;
 
-    /// <summary>The last absence that ended when this member heard from another leader.</summary>
+    /// <summary>
+    /// The most recent period without a leader that ended when this member heard from another node as the leader.
+    /// </summary>
     private Absence? _followed;
 
-    /// <summary>The absence that this member's election ended, or null if this member does not lead.</summary>
+    /// <summary>
+    /// The period without a leader that ended when this member was elected. Null if this member is not the leader.
+    /// </summary>
     private Absence? _led;
 
-    /// <summary>The time since this member last knew of a leader, or since it started.</summary>
+    /// <summary>
+    /// The time since this member last knew of a leader. If it has never known one, the time since the member started.
+    /// </summary>
     public TimeSpan Current
     {
         get
@@ -34,7 +44,9 @@ public sealed class LeaderAbsence(TimeProvider clock)
         }
     }
 
-    /// <summary>The absence that this member reports to its new leader, or zero.</summary>
+    /// <summary>
+    /// How long this member was without a leader, for its report to the new leader. Zero if there was no recent outage.
+    /// </summary>
     public TimeSpan ToReport
     {
         get
@@ -74,7 +86,10 @@ public sealed class LeaderAbsence(TimeProvider clock)
         }
     }
 
-    /// <summary>Only a leader that was started during the outage needs the reports of the other members.</summary>
+    /// <summary>
+    /// Records how long another member was without a leader. The value is used only if this node, now the leader, started during
+    /// the outage and so could not measure all of it.
+    /// </summary>
     public void OnReported(TimeSpan duration)
     {
         lock (_lock)
@@ -86,7 +101,10 @@ public sealed class LeaderAbsence(TimeProvider clock)
         }
     }
 
-    /// <summary>Returns the outage that this leader's election ended. Null if there was none, or reports are still due.</summary>
+    /// <summary>
+    /// Returns the start and end of the period without a leader that ended when this node was elected. Returns null if there was
+    /// no such outage, or if this node is still waiting for the other members' reports.
+    /// </summary>
     /// <param name="nowMs">The cluster time.</param>
     public (long SinceMs, long EndedMs)? FindOutage(long nowMs)
     {

@@ -21,8 +21,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// This node as a running member of its cluster: log, state, replica and peer connections. These are closed in reverse order of
-/// creation.
+/// This node's session as a Raft member. The session owns the log, the state store, the Raft replica and the peer connections,
+/// and closes them in reverse order of creation.
 /// </summary>
 public sealed class MemberSession : ClusterSession
 {
@@ -200,8 +200,8 @@ public sealed class MemberSession : ClusterSession
             _age.RecordCommit(commit, Store.Applied, now);
         }
 
-        // Detect lost log entries. A heartbeat's commit index never exceeds the index that this member acknowledged, so it must
-        // be in the local log.
+        // Detect whether this member has lost log entries. The leader never sends a commit index beyond the last entry that this
+        // member acknowledged. If the local log ends before that index, acknowledged entries were lost.
         if (message is Message.Heartbeat heartbeat && heartbeat.Commit > Runner.Status.Last.Index)
         {
             Context.Trust.Doubt();
@@ -247,7 +247,7 @@ public sealed class MemberSession : ClusterSession
 
     public override void Stop()
     {
-        // The apply thread may be waiting for free disk space, which would block the shutdown.
+        // Stop waiting for free disk space. Otherwise the thread that applies log entries could block the shutdown.
         Store.StopWaitingForSpace();
         Runner.Dispose();
     }
@@ -276,9 +276,9 @@ public sealed class MemberSession : ClusterSession
         };
 
     /// <summary>
-    /// Checks that the log and the state match, and completes an interrupted snapshot install. Only an interrupted install can
-    /// leave the log behind the state or in conflict with the state's last entry. The state must never be older than the start of
-    /// the log.
+    /// Checks that the log and the state match, and completes an interrupted snapshot installation. Only such an interruption can
+    /// leave the log behind the state, or in conflict with the state's last entry. The state must never be older than the start
+    /// of the log.
     /// </summary>
     private static void Reconcile(DurableLog log, StateStore store, SessionContext context)
     {

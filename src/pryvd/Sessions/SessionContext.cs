@@ -56,7 +56,7 @@ public sealed class SessionContext(
 
     /// <summary>Records that the instances' data folders are in use now.</summary>
     /// <param name="nowMs">The cluster time.</param>
-    /// <param name="minIntervalMs">Minimum time between two writes.</param>
+    /// <param name="minIntervalMs">Minimum time between two writes of the timestamp to disk.</param>
     internal void RecordHomesInUse(long nowMs, long minIntervalMs)
     {
         lock (_homesLock)

@@ -11,30 +11,32 @@ using Pryvd.Peers.Links;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Asks the peers whether this node may start from its disk. There are four checks. (1) The log must not be from before a cluster
-/// recovery or restore, because the node could then form a second cluster. (2) A clone of a running node must not start. (3) A
-/// node whose disk lost acknowledged log entries must not vote. (4) At the first start with this release, all peers must run a
-/// compatible version.
+/// Asks the peers whether this node may start with the data on its disk. There are four checks. (1) The log must not be from
+/// before a cluster recovery or restore, because the node could then form a second cluster. (2) A clone of a running node must
+/// not start. (3) A node whose disk lost acknowledged log entries must not vote. (4) At the first start after an upgrade, all
+/// peers must run a compatible version.
 /// </summary>
 internal static class StartCheck
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Timeout of the version check at the first start with this release.</summary>
+    /// <summary>Timeout for checking the peers' versions at the first start after an upgrade.</summary>
     private static readonly TimeSpan VersionCheckTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How often a clone of a node contacts the original node, so that the cluster keeps reporting the clone.</summary>
     public static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs the startup checks against the peers.</summary>
-    /// <param name="own">The ids of the local log. The member id is empty for an observer, which has no log.</param>
+    /// <param name="own">
+    /// The cluster id, epoch and member id of the local Raft log. The member id is empty for an observer, which has no log.
+    /// </param>
     /// <param name="known">
     /// The last known Raft members, including this node with its previous address. The sequence is enumerated before this method
     /// returns.
     /// </param>
     /// <returns>
-    /// The highest log index that this member ever acknowledged. If peers have seen a higher start count or uptime than the disk
-    /// stores, the disk is outdated and the maximum possible index is returned.
+    /// The highest log index that this member ever acknowledged, or the maximum possible index if the disk is outdated. The disk
+    /// is outdated if peers have seen a higher start count or uptime for this node than the disk stores.
     /// </returns>
     /// <exception cref="SessionException">This node must not start.</exception>
     public static Task<LogIndex> RunAsync(

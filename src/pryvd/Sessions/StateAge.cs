@@ -10,8 +10,8 @@ namespace Pryvd.Sessions;
 public sealed class StateAge
 {
     /// <summary>
-    /// Maximum number of queued commit index samples. When the queue is full, the newest sample is overwritten. The age of the
-    /// state may then be overestimated, but never underestimated.
+    /// Maximum number of queued samples, each of which records a commit index and the time at which it was seen. When the queue
+    /// is full, the newest sample is overwritten. The age of the state may then be overestimated, but never underestimated.
     /// </summary>
     private const int MaxSamples = 64;
 

@@ -28,7 +28,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 
     /// <summary>Creates the state machine.</summary>
     /// <param name="store">The state store, which the caller owns.</param>
-    /// <param name="tail">Receives the applied entries.</param>
+    /// <param name="tail">The buffer that receives the applied log entries, from which observers are served.</param>
     /// <param name="folder">Directory for snapshots being transferred. Temporary files from an earlier process are
     /// deleted.</param>
     /// <param name="snapshotFailed">Called when a snapshot could not be created.</param>

@@ -35,7 +35,9 @@ internal static class DiskCalls
     [DllImport(Library, EntryPoint = "mknodat", SetLastError = true)]
     public static extern int MakeNode(SafeFileHandle folder, byte[] name, uint mode, ulong device);
 
-    /// <summary>FICLONE: both files share their data until one of them is written to.</summary>
+    /// <summary>
+    /// Calls the FICLONE ioctl, which makes two files share their disk blocks until one of the files is written to.
+    /// </summary>
     [DllImport(Library, EntryPoint = "ioctl", SetLastError = true)]
     public static extern int Clone(SafeFileHandle to, nuint request, SafeFileHandle from);
 

@@ -54,9 +54,9 @@ internal sealed class FileDiff(
     }
 
     /// <summary>
-    /// Waits for a write in progress to finish. Seeking does this, because it acquires the file's lock. The kernel updates ctime
-    /// only when a write starts. Without the wait, a long write could change the file after it was read, and ctime would not show
-    /// the change.
+    /// Waits until any write to the file that is in progress has finished. A seek is used for this, because seeking acquires the
+    /// file's lock. The wait is needed because the kernel updates ctime only when a write starts. A long write could otherwise
+    /// change the file after it was read, without changing ctime.
     /// </summary>
     public static void AwaitWriters(SafeFileHandle file) => DiskCalls.Seek(file, 0, SeekData);
 
@@ -120,7 +120,8 @@ internal sealed class FileDiff(
     }
 
     /// <summary>
-    /// Reads consecutive blocks of a chunk and emits one change for each contiguous range that differs, as either data or zeros.
+    /// Reads consecutive blocks of the file and compares them with the destination. Emits one change for each contiguous range
+    /// that differs. The change either writes data or fills the range with zeros.
     /// </summary>
     private void CompareBlocks(long chunkStart, int first, int end, ulong[] hashes, ulong[]? there)
     {

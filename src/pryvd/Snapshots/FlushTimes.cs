@@ -29,7 +29,8 @@ internal sealed class FlushTimes
                 return time;
             }
 
-            // In-memory file systems never update ctime for memory-mapped writes, so their change times cannot be trusted.
+            // Return 0 for an in-memory file system, so that none of its change times are trusted. Such file systems never update
+            // ctime for memory-mapped writes.
             time = FileSystem.KindOf(folder.Handle) == FileSystemKind.Memory ? 0 : NowNanos() - MarginNanos;
             if (Libc.FlushAll(folder.Handle) != 0)
             {

@@ -5,8 +5,10 @@ namespace Pryvd.Snapshots;
 /// <summary>Determines which blocks of a changed file must be read.</summary>
 internal interface IBlockTracker
 {
-    /// <param name="path">The file's path below the top folder.</param>
-    /// <param name="known">The file's entry in the previous manifest, or null. After a rename it has the old name.</param>
+    /// <param name="path">The file's path, relative to the root of the folder being copied.</param>
+    /// <param name="known">
+    /// The file's entry in the previous manifest, or null. If the file was renamed, the entry has the old name.
+    /// </param>
     /// <returns>The blocks that may differ from <paramref name="known"/>, or null if any block may.</returns>
     BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known);
 }

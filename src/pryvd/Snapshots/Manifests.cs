@@ -4,7 +4,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Snapshots;
 
-/// <summary>How much of a manifest is written.</summary>
+/// <summary>The level of detail with which a manifest (the list of a folder's files) is written.</summary>
 internal enum ManifestDetail
 {
     /// <summary>Includes file names, contents and links, which every file system preserves exactly.</summary>
@@ -20,7 +20,7 @@ internal enum ManifestDetail
 }
 
 /// <summary>A manifest that was read from a file.</summary>
-/// <param name="Id">A random text that differs each time that a manifest is saved.</param>
+/// <param name="Id">A random id that changes each time the manifest is saved.</param>
 internal sealed record StoredManifest(string Id, TreeEntry Root);
 
 /// <summary>
@@ -68,7 +68,9 @@ internal static class Manifests
         }
     }
 
-    /// <summary>Saves a manifest without flushing it. Failure is harmless: the next scan reads more files.</summary>
+    /// <summary>
+    /// Saves a manifest without flushing it to disk. A failure is harmless, because it only makes the next scan read more files.
+    /// </summary>
     /// <returns>The new <see cref="StoredManifest.Id"/>, or null if the file could not be written.</returns>
     public static string? TrySave(string file, string bootId, TreeEntry root)
     {

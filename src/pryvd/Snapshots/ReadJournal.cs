@@ -17,7 +17,9 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
     private long _flushedAt;
     private bool _hasFailed;
 
-    /// <summary>Returns the manifest with the recorded files added, or null if there are none.</summary>
+    /// <summary>
+    /// Returns the manifest extended with the files recorded in this journal, or null if the journal has no files.
+    /// </summary>
     public TreeEntry? Replay(TreeEntry manifest)
     {
         var files = new List<(string[] Names, TreeEntry Entry)>();
@@ -37,7 +39,9 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
         return files.Count == 0 ? null : Merge(manifest, files, depth: 0);
     }
 
-    /// <summary>Records a file. The first call replaces the previous journal.</summary>
+    /// <summary>
+    /// Records in the journal that a file has been read. The first call replaces the journal of the previous transfer.
+    /// </summary>
     public void Add(string path, TreeEntry entry)
     {
         try

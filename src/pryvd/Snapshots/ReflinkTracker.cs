@@ -25,8 +25,8 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     private readonly List<(string Clone, List<ByteRange>? Ranges)> _outdated = [];
 
     /// <summary>
-    /// Whether the instance is paused. During a pause, files are compared with their reflink clones, but the clones are not
-    /// updated. Call <see cref="ForgetOutdated"/> afterwards.
+    /// Whether the instance whose files are being copied is paused. During a pause, files are compared with their reflink clones,
+    /// but the clones are not updated. Call <see cref="ForgetOutdated"/> after the pause.
     /// </summary>
     public bool IsPaused { get; set; }
 

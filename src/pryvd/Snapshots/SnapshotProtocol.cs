@@ -10,13 +10,20 @@ internal enum Signal : byte
 {
     KeepAlive = 100,
 
-    /// <summary>Asks the receiver to send its manifest, because the sender does not have it.</summary>
+    /// <summary>
+    /// Asks the receiver to send the manifest (file list) of its folder, because the sender has no copy of that manifest.
+    /// </summary>
     SendManifest = 101,
 
-    /// <summary>The snapshot is complete. Followed by the content digest, the snapshot time and the pause duration.</summary>
+    /// <summary>
+    /// The snapshot is complete. This signal is followed by the content digest, the snapshot time, and how long the instance was
+    /// paused.
+    /// </summary>
     End = 102,
 
-    /// <summary>The snapshot failed, but the changes already sent are valid. Followed by the reason.</summary>
+    /// <summary>
+    /// The snapshot failed, but the file changes already sent are valid. This signal is followed by the reason for the failure.
+    /// </summary>
     Failed = 103,
 }
 
@@ -42,7 +49,10 @@ internal sealed class MessageWriter(Stream output) : IDisposable
     private Timer? _keepAlive;
     private long _previousWriteAt = Stopwatch.GetTimestamp();
 
-    /// <summary>How far the sender is ahead of the schedule that the rate limit allows.</summary>
+    /// <summary>
+    /// How much longer the data written so far should have taken at the rate limit. The sender sleeps when this value grows too
+    /// large.
+    /// </summary>
     private TimeSpan _lead;
 
     /// <summary>The rate limit for file contents, or 0 for none.</summary>

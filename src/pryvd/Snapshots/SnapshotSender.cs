@@ -23,8 +23,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private const long SubvolumeMarginNanos = 60_000_000_000;
 
     /// <summary>
-    /// Copy passes are repeated while the instance runs, until one takes no longer than this. Few changes then remain to be
-    /// copied during the pause.
+    /// The folder is copied repeatedly while the instance runs, until one copy pass takes no longer than this. Few changes then
+    /// remain to be copied while the instance is paused.
     /// </summary>
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
 
@@ -48,7 +48,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     public long BytesPerSecond { get; init; }
 
     /// <summary>
-    /// Whether this is the final copy pass, with nothing writing to the folder. If so, the folder is not flushed.
+    /// Whether this is the last time the folder is copied and no process writes to it any more. If so, the folder is not flushed
+    /// to disk first.
     /// </summary>
     public bool IsFinal { get; init; }
 

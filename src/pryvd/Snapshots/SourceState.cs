@@ -3,17 +3,20 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Cached state from the last snapshot of a folder. If the cache is missing, the next snapshot just reads more data.
+/// Cached information about the last snapshot of a folder, which speeds up the next snapshot. If the cache is missing, the next
+/// snapshot only has to read more data.
 /// </summary>
 /// <param name="ManifestFile">The manifest of the last snapshot. Its folder must exist.</param>
 /// <param name="References">
-/// The folder for the data that changed files are compared with: the last Btrfs snapshot, or reflink clones of large files. The
-/// folder is on the same file system as the source. Its content uses disk space, because overwritten blocks stay allocated.
+/// The folder that stores the previous file contents, against which changes are detected. It holds either the last Btrfs snapshot
+/// or reflink clones of large files, and is on the same file system as the source. Its content uses disk space, because
+/// overwritten blocks stay allocated.
 /// </param>
 internal sealed record SourceState(string ManifestFile, string References)
 {
     /// <summary>
-    /// The reference data (Btrfs snapshot or file clones) is deleted when less than this fraction of the disk is free.
+    /// When less than this fraction of the disk is free, the Btrfs snapshot or file clones that are kept for change detection are
+    /// deleted.
     /// </summary>
     private const double MinFreeFraction = 0.1;
 
@@ -27,14 +30,14 @@ internal sealed record SourceState(string ManifestFile, string References)
     public string CurrentSnapshot => $"{References}/current";
 
     /// <summary>
-    /// Path of the file that records which manifest the reference data (Btrfs snapshot or file clones) matches. The file is
-    /// absent while that data is being modified.
+    /// Path of a file that stores a manifest id. That manifest describes the Btrfs snapshot or file clones that are kept for
+    /// change detection. The file is absent while the snapshot or clones are being modified.
     /// </summary>
     private string OwnerFile => $"{References}/manifest-id";
 
     /// <summary>
-    /// When the reference data (Btrfs snapshot or file clones) was last updated. If that data is invalid, the result is a date
-    /// far in the past.
+    /// When the Btrfs snapshot or file clones that are kept for change detection were last updated. If they are invalid, the
+    /// result is a date far in the past.
     /// </summary>
     public DateTime ReferencesUpdatedAt => File.GetLastWriteTimeUtc(OwnerFile);
 
@@ -48,8 +51,8 @@ internal sealed record SourceState(string ManifestFile, string References)
     public LockFile? TryLock() => LockFile.TryAcquire($"{ManifestFile}.lock", out _);
 
     /// <summary>
-    /// Marks the reference data (Btrfs snapshot or file clones) as being modified. Deletes that data if it does not match the
-    /// given manifest.
+    /// Prepares to modify the Btrfs snapshot or file clones that are kept for change detection, and marks them as invalid until
+    /// the next save. Deletes them if they do not match the given manifest.
     /// </summary>
     public void OpenReferences(string? manifestId)
     {
@@ -62,7 +65,10 @@ internal sealed record SourceState(string ManifestFile, string References)
         DeleteReferences();
     }
 
-    /// <summary>Saves the manifest and records that the reference data (Btrfs snapshot or file clones) matches it.</summary>
+    /// <summary>
+    /// Saves the manifest. Also records that the manifest describes the Btrfs snapshot or file clones that are kept for change
+    /// detection.
+    /// </summary>
     public void Save(TreeEntry manifest, string bootId)
     {
         File.Delete(JournalFile);

@@ -3,12 +3,12 @@ namespace Pryvd.Snapshots;
 /// <summary>The type of a file change. The numeric values are part of the protocol between nodes.</summary>
 internal enum ChangeKind : byte
 {
-    /// <summary>Deletes the entry with everything below it.</summary>
+    /// <summary>Deletes a file, or a folder with all its contents.</summary>
     Remove = 1,
 
     /// <summary>
-    /// Replaces the directory entry with a new, empty one. Offset holds the file type, Length the device number, and Text the
-    /// target of a symbolic link.
+    /// Replaces a file or folder with a new, empty one. In this kind of change, the Offset field holds the file type, Length
+    /// holds the device number, and Text holds the target of a symbolic link.
     /// </summary>
     Create = 2,
 

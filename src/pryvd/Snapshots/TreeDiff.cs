@@ -3,14 +3,14 @@ namespace Pryvd.Snapshots;
 /// <summary>The result of one scan that compares a source folder with its destination.</summary>
 /// <param name="Manifest">Describes the files as they were read. The destination matches it once the changes are applied.</param>
 /// <param name="IsQuiet">
-/// Whether nothing changed since the previous manifest. If so, the manifest describes a consistent snapshot as of the start of
-/// the scan, even if the instance was not paused.
+/// Whether no file changed since the previous scan. If so, the manifest describes a consistent snapshot as of the start of this
+/// scan, even if the instance was not paused.
 /// </param>
 internal sealed record PassResult(TreeEntry Manifest, bool IsQuiet);
 
 /// <summary>
-/// Reads a source folder once and emits the changes that make a destination folder match it. The source may change during the
-/// pass; the next pass finds any missed changes.
+/// Scans a source folder once and emits the changes that make a destination folder match it. The source may change during the
+/// scan. The next scan finds any changes that were missed.
 /// </summary>
 /// <param name="emit">Receives the changes one at a time, in the order in which they must be applied.</param>
 /// <param name="settledBefore">See <see cref="TreeScanner"/>.</param>
@@ -30,7 +30,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <summary>Finds the changed blocks of a file. If null, changed files are read completely.</summary>
     public IBlockTracker? Tracker { get; init; }
 
-    /// <summary>Records the files that were read, or null.</summary>
+    /// <summary>The journal that records which files were read, or null if there is none.</summary>
     public ReadJournal? Journal { get; init; }
 
     /// <summary>
@@ -42,8 +42,10 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
 
     /// <summary>Scans the source folder once and emits the changes.</summary>
     /// <param name="known">The previous manifest of the source folder.</param>
-    /// <param name="copy">The manifest of the destination folder. The pass is fastest if both manifests are the same
-    /// object.</param>
+    /// <param name="copy">
+    /// The manifest of the destination folder. The scan is fastest if this is the same object as the source folder's previous
+    /// manifest.
+    /// </param>
     /// <exception cref="IOException">A file cannot be read.</exception>
     public PassResult Run(DiskFolder root, TreeEntry known, TreeEntry copy)
     {
@@ -96,8 +98,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             }
         }
 
-        // If an entry vanished during the scan, do not trust this folder's change time. The entry may only seem to be gone
-        // because a parent folder was renamed. It can then reappear without any update to this folder's change time.
+        // If a file or subfolder vanished during the scan, do not trust this folder's change time. The file may only seem to be
+        // gone because a parent folder was renamed. It can then reappear without any update to this folder's change time.
         var result = found.Entry with
         {
             Children = [.. entries],
@@ -155,7 +157,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
         return matches;
     }
 
-    /// <returns>Null if the entry has vanished since the scan.</returns>
+    /// <returns>Null if the file or folder has been deleted since it was scanned.</returns>
     private TreeEntry? Visit(DiskFolder folder, string path, ScannedEntry found, TreeEntry? copy)
     {
         cancel.ThrowIfCancellationRequested();
@@ -180,8 +182,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             return found.Entry with { FirstPath = first.Path, Length = length, Hashes = [] };
         }
 
-        // Update the destination entry in place only if that is safe. For example, an additional hard link shares its inode with
-        // another path, which would change too.
+        // Reuse the existing destination file only if it can safely be modified in place. For example, modifying a hard link
+        // would also change the other paths that share its inode.
         var reusable = CanUpdate(copy, found.Entry) ? copy : null;
         var entry =
             found.Entry.Kind == DiskEntry.FileKind
@@ -262,7 +264,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     }
 
     /// <summary>
-    /// Sets the entry's metadata. This must come last, because the other changes alter times, mode bits and capabilities.
+    /// Sets the metadata of a copied file or folder. This must be the last step, because the other changes alter its times, mode
+    /// bits and capabilities.
     /// </summary>
     private TreeEntry Finish(string path, TreeEntry entry, TreeEntry? copy, long changesBefore)
     {

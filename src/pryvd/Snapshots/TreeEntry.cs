@@ -1,8 +1,8 @@
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Describes a file, or a folder with everything below it. The entry of a top folder is called a manifest. Entries are
-/// immutable, and a new manifest shares its unchanged entries with the previous one.
+/// Describes a file, or a folder with all its contents. The description of a root folder is called a manifest. These objects are
+/// immutable, so a new manifest shares the unchanged ones with the previous manifest.
 /// </summary>
 /// <param name="Name">The file name, with one character per byte. Empty for the top folder.</param>
 /// <param name="Kind">The file type bits of the mode.</param>
@@ -30,8 +30,8 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     public ulong Inode { get; init; }
 
     /// <summary>
-    /// The change time (ctime) in nanoseconds, or 0 if it cannot be trusted. It is untrusted if the entry was read right after a
-    /// change, because a second change might get the same ctime.
+    /// The change time (ctime) in nanoseconds, or 0 if it cannot be trusted. The time is untrusted if the file was read right
+    /// after a change, because a second change might get the same ctime.
     /// </summary>
     public long Changed { get; init; }
 

@@ -16,7 +16,7 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
     private (string Path, SafeFileHandle Handle, BlockSet Written)? _file;
 
     /// <exception cref="IOException">A disk operation failed.</exception>
-    /// <exception cref="InvalidDataException">The change does not fit the folder.</exception>
+    /// <exception cref="InvalidDataException">The change cannot be applied to the folder's current contents.</exception>
     public void Apply(TreeChange change)
     {
         if (change.Kind is ChangeKind.Resize or ChangeKind.Write or ChangeKind.Zero)
@@ -139,8 +139,8 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
                 parent.MakeFolder(name);
                 break;
             case DiskEntry.FileKind:
-                // Create the file and mark all its blocks as written. It may reuse the inode of a deleted file, whose hashes must
-                // not be used.
+                // Create the file and mark all its blocks as written. The new file may reuse the inode of a deleted file, and
+                // must not inherit that file's block hashes.
                 var file = parent.Write(name, isNew: true);
                 _file = (change.Path, file, WrittenOf(DiskFolder.StatHandle(file)));
                 _file.Value.Written.AddFrom(0);

@@ -3,8 +3,8 @@ namespace Pryvd.Snapshots;
 /// <summary>The scan result for one path.</summary>
 /// <param name="Known">The entry in the previous manifest, or null.</param>
 /// <param name="Entry">
-/// The current entry. Block hashes and children are present only if the entry is unchanged, in which case it is the same object
-/// as <paramref name="Known"/>.
+/// The current description of the file or folder. If nothing has changed, this is the same object as <paramref name="Known"/>.
+/// Otherwise it has no block hashes and no children.
 /// </param>
 /// <param name="Stat">The file's metadata. Null if the path and everything below it are unchanged and have no hard links.</param>
 /// <param name="Children">The folder's entries, if <paramref name="Stat"/> is set.</param>
@@ -27,7 +27,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
     private const int LargeFolderEntries = 1_000;
     private const long NanosPerSecond = 1_000_000_000;
 
-    /// <summary>Whether any entry differed from the manifest or had a change time that could not be trusted.</summary>
+    /// <summary>Whether any file or folder differed from the manifest, or had a change time that could not be trusted.</summary>
     public bool SawChange { get; private set; }
 
     public ScannedEntry Scan(DiskFolder root, TreeEntry known) => ScanFolder(root, "", known, depth: 0)!.Value;
@@ -120,7 +120,7 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
         return [.. names.Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Merges the two sorted parts of the array, and drops the entries that have vanished.</summary>
+    /// <summary>Merges the two sorted sections of the array, and drops the files that were deleted during the scan.</summary>
     private static ScannedEntry[] Merge(ScannedEntry?[] found, int firstLength)
     {
         var merged = new List<ScannedEntry>(found.Length);

@@ -4,17 +4,20 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs;
 
 /// <summary>Builds a spec from a document that passed schema validation, and fills in all defaults.</summary>
-/// <param name="document">The document of a component or part.</param>
+/// <param name="document">The YAML document of a component, or of one service (part) within a component.</param>
 /// <param name="templates">The template files next to the component file, by path.</param>
 internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, string> templates)
 {
     /// <summary>The keys that give a file's content, either as a template or as literal text.</summary>
     private static readonly string[] FileContentKeys = ["template", "text"];
 
-    /// <summary>Name of the part that the document describes; empty for a component.</summary>
+    /// <summary>
+    /// Name of the service (part) within the component that the document describes. Empty if the document describes a whole
+    /// component.
+    /// </summary>
     public string Part { get; private init; } = "";
 
-    /// <summary>The ports of the parent component that belong to this part.</summary>
+    /// <summary>The ports of the parent component that belong to this service (part).</summary>
     private IReadOnlyList<PortSpec> PortsOfPart { get; init; } = [];
 
     public IReadOnlyList<SpecBuilder> Parts() =>
@@ -28,10 +31,12 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         ];
 
     /// <summary>Builds the spec.</summary>
-    /// <param name="artifact">The document's artifact, or null if it has none.</param>
+    /// <param name="artifact">
+    /// The artifact (uploaded program or image) that the document references, or null if there is none.
+    /// </param>
     /// <param name="image">Id of the image in the artifact, or null if the artifact is not an image.</param>
     /// <param name="stopSignal">The image's stop signal; empty for the default.</param>
-    /// <param name="parts">The specs built from <see cref="Parts"/>.</param>
+    /// <param name="parts">The specs of the component's services (parts), built from <see cref="Parts"/>.</param>
     public ComponentSpec Build(
         ArtifactRef? artifact,
         string? image = null,
@@ -78,7 +83,8 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         };
 
     /// <summary>
-    /// Merges the hooks of all parts and records which part defines each hook. Only the first definition of a hook name is used.
+    /// Merges the hooks of all services (parts) of a component, and records which service defines each hook. If several services
+    /// define the same hook, the first definition is used.
     /// </summary>
     private static SortedDictionary<string, HookSpec> HooksOf(IReadOnlyList<ComponentSpec> parts) =>
         new(

@@ -12,7 +12,7 @@ internal static class SpecChanges
 
     private const string Hash = "sha256";
 
-    /// <summary>The keys that identify a list entry for the user.</summary>
+    /// <summary>The keys whose value is shown to the user as the name of a list entry.</summary>
     private static readonly string[] NameKeys = ["name", "path", "tag", "source"];
 
     /// <summary>Compares two specs.</summary>

@@ -18,11 +18,11 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
 
     public const string Unchanged = "unchanged";
 
-    /// <summary>Compares a spec with a component.</summary>
+    /// <summary>Compares a submitted spec with the component's current spec.</summary>
     /// <param name="current">The current component, or null if it does not exist.</param>
     public static SpecDiff Create(Component? current, ComponentSpec spec) => FromJson(current?.SpecJson, spec);
 
-    /// <summary>Compares a spec with a serialized one.</summary>
+    /// <summary>Compares a submitted spec with a current spec that is given as JSON.</summary>
     /// <param name="current">The current spec as canonical JSON, or null if there is none.</param>
     public static SpecDiff FromJson(string? current, ComponentSpec spec)
     {
@@ -79,8 +79,8 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
     }
 
     /// <summary>
-    /// Replaces the fields of the internal health check that implements `run: once` with that key, as written in the component
-    /// file.
+    /// Shows the setting `run: once` as it is written in the component file. Internally that setting is stored as a health check,
+    /// so the fields of that check are removed from the list.
     /// </summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
@@ -94,7 +94,10 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         }
     }
 
-    /// <summary>Omits the artifact fields of an image, because the image id determines its content.</summary>
+    /// <summary>
+    /// Removes the artifact fields from the displayed fields if the artifact is a container image. The image id already
+    /// identifies the content.
+    /// </summary>
     private static void ShowImage(SortedDictionary<string, string> fields)
     {
         if (fields.ContainsKey("image.id"))

@@ -238,7 +238,10 @@ public static class SpecFiles
         return bundle.Sha256.Length == 0 || bundle.Sha256 == local?.Sha256 ? local : null;
     }
 
-    /// <summary>Returns the first top-level key that belongs inside a part, if the document has parts.</summary>
+    /// <summary>
+    /// If the document has a 'parts' section, returns the first top-level key that should be inside one of that section's
+    /// entries.
+    /// </summary>
     private static YamlText? FindMisplacedKey(YamlMap document) =>
         document.Find("parts") is null
             ? null
@@ -337,14 +340,19 @@ public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<stri
 public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "", string StopSignal = "");
 
 /// <summary>An artifact or image that a component file references.</summary>
-/// <param name="IsFile">True for a path next to the file; false for an image in a container engine.</param>
+/// <param name="IsFile">
+/// True if the name is a path relative to the component file; false if it names an image in a container engine.
+/// </param>
 /// <param name="Sha256">The pinned content hash; empty to use the current content.</param>
 public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "")
 {
-    /// <summary>Prefix that distinguishes a bundle's name from an artifact or image with the same path.</summary>
+    /// <summary>
+    /// Prefix for the name of a bundle (a folder uploaded to the cluster). The prefix distinguishes the bundle from an artifact
+    /// or image with the same path.
+    /// </summary>
     public const string BundlePrefix = "bundle:";
 
-    /// <summary>The path of a bundle, or null for other content.</summary>
+    /// <summary>The path of the bundle (a folder uploaded to the cluster), or null if this reference is not a bundle.</summary>
     public string? BundlePath => Name.StartsWith(BundlePrefix, StringComparison.Ordinal) ? Name[BundlePrefix.Length..] : null;
 }
 

@@ -5,7 +5,7 @@ namespace Pryvd.Store;
 
 /// <summary>
 /// An immutable list of the newest events, which may not be on disk yet. Appending returns a new list that shares its array with
-/// the old list, so only the most recent list may be appended to.
+/// the old list. For that reason, never append to a list that has already been appended to.
 /// </summary>
 internal readonly struct EventTail
 {

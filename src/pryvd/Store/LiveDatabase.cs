@@ -79,7 +79,9 @@ internal sealed class LiveDatabase : IDisposable
         database.Execute("COMMIT");
     }
 
-    /// <summary>Applies entries to the in-memory state. Their rows are written to disk asynchronously.</summary>
+    /// <summary>
+    /// Applies log entries to the in-memory state. The database rows that they change are written to disk asynchronously.
+    /// </summary>
     public BatchResult Apply(IReadOnlyList<Entry> entries)
     {
         var replies = new List<CommandReply?>(entries.Count);
@@ -129,7 +131,7 @@ internal sealed class LiveDatabase : IDisposable
         return _writer.Checkpoint();
     }
 
-    /// <summary>Returns a digest that covers at least all entries applied before the call.</summary>
+    /// <summary>Returns a digest of the state that includes at least all log entries applied before the call.</summary>
     public StateDigest Digest()
     {
         Flush();

@@ -152,8 +152,8 @@ public sealed class LocalStore : IDisposable
     }
 
     /// <summary>
-    /// Runs a database action. If SQLite cannot create an auxiliary file, the disk may be out of inodes. This method then deletes
-    /// one of the files that reserve disk space, and retries.
+    /// Runs a database action. If SQLite cannot create an auxiliary file, the disk may be out of inodes. This method then frees
+    /// an inode by deleting one of the placeholder files that pryvd uses to reserve disk space, and retries.
     /// </summary>
     private static T Guarded<T>(string path, Func<T> action)
     {
@@ -172,7 +172,7 @@ public sealed class LocalStore : IDisposable
             }
             catch (SqliteException)
             {
-                // A reserve file was deleted, which freed an inode. Retry.
+                // Retry the action. One of the files that reserve disk space was deleted, so an inode is free now.
             }
         }
     }

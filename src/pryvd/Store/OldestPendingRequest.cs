@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Tracks the oldest request id whose reply may not be on disk yet. Requests are grouped in two batches instead of being tracked
-/// individually. A request therefore counts as pending until its whole batch is on disk.
+/// Tracks the oldest request id whose reply may not be on disk yet. Requests are tracked in two groups instead of individually. A
+/// request counts as pending until the replies of its whole group are on disk.
 /// </summary>
 internal sealed class OldestPendingRequest
 {
@@ -18,7 +18,7 @@ internal sealed class OldestPendingRequest
         _later = new Batch(_later.Oldest is { } oldest && oldest.CompareTo(request) <= 0 ? oldest : request, at);
 
     /// <summary>Returns the oldest id that may still be pending, or null.</summary>
-    /// <param name="written">The index up to which rows are on disk.</param>
+    /// <param name="written">The log index up to which the state's rows are on disk.</param>
     public RequestId? After(LogIndex written)
     {
         for (var batches = 0; batches < 2 && _earlier.UpTo <= written; batches++)

@@ -1,11 +1,12 @@
 namespace Pryvd.Store;
 
 /// <summary>
-/// Caches the oldest rows of a table, because those rows are checked before each command is applied. Rows are read in pages and
-/// kept sorted, so all nodes see the same oldest rows.
+/// Caches the oldest rows of a table, because every applied command checks whether those rows can be pruned. Rows are read in
+/// pages and kept sorted, so all nodes see the same oldest rows.
 /// </summary>
-/// <param name="maxCached">Maximum number of rows in memory. Further rows are read from disk on demand, which blocks
-/// commands.</param>
+/// <param name="maxCached">
+/// Maximum number of rows in memory. Further rows are read from disk on demand, and no commands are applied during that read.
+/// </param>
 /// <param name="isAppendOnly">Whether each new row sorts after all others. If true, new rows are cached too, so disk reads stop
 /// once all older rows are loaded.</param>
 /// <param name="readPage">
@@ -16,8 +17,8 @@ internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T
     where T : struct, IComparable<T>
 {
     /// <summary>
-    /// Number of rows read from disk at once. The page is small because every node does this read at the same log entry, and
-    /// applies no commands meanwhile. Reading 4,000 events took 10 ms.
+    /// Number of rows read from disk at once. The number is small because all nodes do this read at the same log entry, so the
+    /// whole cluster pauses until it finishes. Reading 4,000 events took 10 ms.
     /// </summary>
     public const int PageSize = 1_024;
 
@@ -29,8 +30,8 @@ internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T
     private int _first;
 
     /// <summary>
-    /// Index in the cache list that separates the oldest rows from the newest rows. Unless the cache is complete, the rows in
-    /// between exist only on disk.
+    /// The cache list holds the table's oldest rows followed by its newest rows, and this is the index at which the newest rows
+    /// start. Unless the whole table is cached, the rows between these two groups exist only on disk.
     /// </summary>
     private int _gap;
     private T _lastBeforeGap;
@@ -70,7 +71,10 @@ internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T
         }
     }
 
-    /// <summary>Must be called for every deleted row. Only the oldest row is ever deleted.</summary>
+    /// <summary>
+    /// Removes the oldest row from the cache. Call this for every row deleted from the table; rows are always deleted oldest
+    /// first.
+    /// </summary>
     public void DeletedOldest()
     {
         _first++;

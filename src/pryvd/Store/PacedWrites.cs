@@ -11,7 +11,9 @@ namespace Pryvd.Store;
 /// </summary>
 internal static unsafe class PacedWrites
 {
-    /// <summary>Bytes that one thread writes between syncs: about a millisecond of disk time.</summary>
+    /// <summary>
+    /// Number of bytes that one thread writes between two flushes to disk. Writing this amount takes about a millisecond.
+    /// </summary>
     private const long StepBytes = 256 << 10;
 
     private const int WaitBefore = 1;
@@ -24,7 +26,9 @@ internal static unsafe class PacedWrites
 
     private static long _steps;
 
-    /// <summary>Determines whether the current thread's writes may use the disk reserve when the disk is full.</summary>
+    /// <summary>
+    /// Determines whether the current thread's writes may use pryvd's reserved disk space when the disk is full.
+    /// </summary>
     [ThreadStatic]
     private static DiskReserve.Urgency _urgency;
 
@@ -40,7 +44,7 @@ internal static unsafe class PacedWrites
     [ThreadStatic]
     private static long _bytes;
 
-    /// <summary>Number of syncs so far.</summary>
+    /// <summary>Number of flushes to disk so far.</summary>
     public static long Steps => Volatile.Read(ref _steps);
 
     /// <summary>
@@ -91,8 +95,8 @@ internal static unsafe class PacedWrites
     }
 
     /// <summary>
-    /// Replacement for pwrite. If syncing earlier writes fails, this call fails, because the kernel may not report that error
-    /// again at the next flush.
+    /// Replaces pwrite for SQLite, and periodically flushes earlier writes to disk. If that flush fails, this write fails too,
+    /// because the kernel may not report the error again at the next flush.
     /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static nint Write(int file, byte* bytes, nint count, long offset)

@@ -3,7 +3,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The row changes of several applied entries, to be written in one transaction. The newest change of a key wins.
+/// The row changes from several applied log entries, to be written in one transaction. If a key is changed several times, only
+/// the newest change is kept.
 /// </summary>
 internal sealed class PendingRows
 {
@@ -15,10 +16,12 @@ internal sealed class PendingRows
         .. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(RowKeyComparer.Instance)),
     ];
 
-    /// <summary>The log position that the database reaches once these rows are written; null until an entry is added.</summary>
+    /// <summary>
+    /// The log position that the database reaches once these rows are written. Null until the changes of a log entry are added.
+    /// </summary>
     public StoreProgress? StoreProgress { get; private set; }
 
-    /// <summary>Memory used by the rows, in bytes, including rows that newer ones replaced.</summary>
+    /// <summary>Memory used by the rows, in bytes. This includes old versions of rows that were changed again.</summary>
     public long Bytes { get; private set; }
 
     public void Add(RowChanges? changes, StoreProgress progress)

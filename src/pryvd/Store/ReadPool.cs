@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Pryvd.Store;
 
-/// <summary>A bounded pool of read connections that work alongside the writer.</summary>
+/// <summary>A bounded pool of read-only database connections, which can be used while the writer connection is active.</summary>
 internal sealed class ReadPool(string firstPath) : IDisposable
 {
     /// <summary>The settings of every read-only connection.</summary>

@@ -7,8 +7,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// A consistent view of the state at one applied index. In-memory data, including the newest events, is read directly. Older
-/// events and history are read from disk and filtered to that index.
+/// A consistent view of the cluster state at one applied log index. In-memory data, including the newest events, is read
+/// directly. Older events and history are read from disk, and rows written after that log index are skipped.
 /// </summary>
 public sealed class ReadView
 {
@@ -109,8 +109,9 @@ public sealed class ReadView
         NodeHistoryOnDisk(node).Where(item => item.Index <= Position.Index).ToList();
 
     /// <summary>
-    /// Resolves the variables that apply to a component on a node. The node's group is taken from the active node with that name.
-    /// If no such node has joined, the group is taken from the record created when the node was commissioned.
+    /// Resolves the variables that apply to a component on a node. Some variables apply to a group of nodes, so the node's group
+    /// is looked up by the node name. If no active node has that name, the group is taken from the record that registered the
+    /// node in advance (commissioning).
     /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {

@@ -16,8 +16,8 @@ internal static class Schema
     public const int Version = 2;
 
     /// <summary>
-    /// SQL expression for the object that an event refers to. For an event about a variable, the variable's name is derived from
-    /// the key of its history row (<see cref="EventRow"/>).
+    /// SQL expression for the object that an event refers to, such as a node or variable. For an event about a variable, the
+    /// variable's name is extracted from the key of the variable's history row (<see cref="EventRow"/>).
     /// </summary>
     public const string EventSubject =
         "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), instr(json_extract(value, '$.history'), ':') + 1), ':', '/'))";
@@ -139,8 +139,8 @@ internal static class Schema
     }
 
     /// <summary>
-    /// Creates the error for a database written by a newer release. The message names the newest release that any node runs. That
-    /// release is read from fields whose format is the same in all releases.
+    /// Creates the error for a database written by a newer pryvd release. The message names the newest release that any node
+    /// runs. This information can still be read, because it is stored in fields whose format is the same in all releases.
     /// </summary>
     private static StoreException NewerVersionError(Database database, string reason)
     {

@@ -131,7 +131,7 @@ internal static class Snapshot
 
 /// <summary>The metadata of a snapshot file.</summary>
 /// <param name="ClusterId">Empty if the state has no cluster yet.</param>
-/// <param name="Configuration">The encoded Raft configuration in effect at the position.</param>
+/// <param name="Configuration">The encoded Raft configuration that is in effect at the snapshot's log position.</param>
 public sealed record SnapshotInfo(
     LogPosition Position,
     string ClusterId,

@@ -37,7 +37,7 @@ public sealed class StateStore : IDisposable
     /// <summary>Completes when the store has failed. The process must then exit.</summary>
     public Task<StoreException> Failed => _failed.Task;
 
-    /// <summary>Index of the last entry whose effects are visible on this node.</summary>
+    /// <summary>Index of the last log entry that has been applied and is visible to readers on this node.</summary>
     public LogIndex Applied => Position.Index;
 
     public LogPosition Position => RequireHealthy().StoreProgress.Position;
@@ -48,7 +48,9 @@ public sealed class StateStore : IDisposable
     /// </summary>
     public ReadOnlyMemory<byte> Configuration => RequireHealthy().StoreProgress.Configuration;
 
-    /// <summary>The digest of all applied entries. Pending rows are written first.</summary>
+    /// <summary>
+    /// The digest of the state after all applied log entries. Reading this property first writes any pending rows to disk.
+    /// </summary>
     public StateDigest Digest
     {
         get
@@ -133,8 +135,8 @@ public sealed class StateStore : IDisposable
     public Task WorkloadChanged => _running.Next;
 
     /// <summary>
-    /// Flushes the state to the database file and returns the last durable index. The Raft log may be truncated up to this index.
-    /// The index lags behind if a reader blocks the checkpoint.
+    /// Flushes the state to the database file and returns the log index up to which the state is durable. The Raft log may be
+    /// truncated up to this index. The index is lower than the applied index if a reader blocks the SQLite checkpoint.
     /// </summary>
     public LogIndex Checkpoint()
     {
@@ -146,7 +148,8 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Durably writes a consistent copy of the current or a slightly newer state to a file, without blocking writes.
+    /// Writes a consistent copy of the state to a file and flushes the file, without blocking other writes. The copy may include
+    /// log entries that are applied shortly after the call starts.
     /// </summary>
     public SnapshotInfo SaveSnapshot(string path, CancellationToken cancel)
     {
@@ -230,7 +233,7 @@ public sealed class StateStore : IDisposable
         _running.Raise();
     }
 
-    /// <summary>Waits until all previously applied entries can be read from disk.</summary>
+    /// <summary>Waits until the rows changed by all previously applied log entries can be read from disk.</summary>
     internal void Flush()
     {
         RequireHealthy();
@@ -357,7 +360,9 @@ public sealed class StateStore : IDisposable
 
 /// <summary>The result of applying a batch of committed entries.</summary>
 /// <param name="Replies">One reply per applied entry, in order; null for entries that are not commands.</param>
-/// <param name="Stopped">Set if this build does not understand an entry. That entry and all later ones were not applied.</param>
+/// <param name="Stopped">
+/// Set if this version of pryvd does not understand a log entry. That log entry and all later ones were not applied.
+/// </param>
 /// <param name="Faults">Internal errors, each of which caused a command to be rejected.</param>
 public sealed record BatchResult(IReadOnlyList<CommandReply?> Replies, NewerCommand? Stopped, IReadOnlyList<Exception> Faults);
 

@@ -43,7 +43,10 @@ internal sealed class StateWriter : IDisposable
         }
     }
 
-    /// <summary>The index up to which rows are known to be flushed to the database file itself.</summary>
+    /// <summary>
+    /// The log index up to which rows are known to be flushed to the main database file, and not only to SQLite's write-ahead
+    /// log.
+    /// </summary>
     private LogIndex Checkpointed { get; set; }
 
     /// <summary>Writes the rows and their log position in one transaction, and commits it.</summary>
@@ -68,8 +71,8 @@ internal sealed class StateWriter : IDisposable
         }
         catch (SqliteException failure)
         {
-            // Add the file name and operation to the error here. A thread that waits for these rows may be the first to report
-            // the error and stop the daemon.
+            // Add the file name and the operation to the error here instead of in the caller. Another thread that waits for these
+            // rows may be the first to report the error and stop the daemon.
             throw StoreException.Failed(_writer.Path, "writing rows", failure);
         }
     }

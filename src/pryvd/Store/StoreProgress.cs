@@ -3,8 +3,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Store;
 
-/// <summary>The log position of the state, with related bookkeeping.</summary>
-/// <param name="TimeMs">Time of the last command.</param>
+/// <summary>
+/// The log position up to which the state has been applied, along with counters and the Raft configuration at that position.
+/// </summary>
+/// <param name="TimeMs">The timestamp of the last applied command, in milliseconds.</param>
 /// <param name="EventsPrunedTo">The position of the newest pruned event.</param>
 /// <param name="EventCount">Number of retained events.</param>
 /// <param name="Configuration">The encoded Raft configuration that is in effect at this position.</param>

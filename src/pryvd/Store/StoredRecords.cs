@@ -36,7 +36,7 @@ internal sealed class StoredRecords : IRecords
         _findUser = database.Prepare(StoredUsers.Find);
         var events = database.Prepare(PageAfter("key, json_extract(value, '$.time_ms')", "events"));
         var requests = database.Prepare(PageAfter("key", "requests"));
-        // Pending events always sort after all events on disk.
+        // The cache can be append-only, because events that are not written yet always sort after all events on disk.
         _events = new(MaxCachedEvents, isAppendOnly: true, after => Read(events, after.Position.SortKey(), ReadEvent, _ => true));
         _requests = new(MaxCachedRequests, isAppendOnly: false, ReadRequests);
 
@@ -137,8 +137,8 @@ internal sealed class StoredRecords : IRecords
             : throw new RowDamageException($"the key of row '{row.Text(0)}' in table events is not a valid position");
 
     /// <summary>
-    /// Reads a page of rows from disk. If pending rows may belong in the page, they are flushed first, which is slow and blocks
-    /// commands.
+    /// Reads a page of rows from disk. If rows that are not written yet may belong in the page, they are written first. That
+    /// write is slow, and no commands are applied in the meantime.
     /// </summary>
     /// <param name="isCompleteUpTo">Returns true if no pending row sorts before the given row.</param>
     private List<T> Read<T>(Statement rows, string after, Func<Statement, T> read, Func<T, bool> isCompleteUpTo)

@@ -5,8 +5,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Reads the current users from this node's state. Users are stored only on disk, so the result may be newer than an earlier
-/// <see cref="ReadView"/>, but never older.
+/// Reads the current users from this node's database. Users are not part of the in-memory state, so the result may be newer than
+/// a <see cref="ReadView"/> obtained earlier. The result is never older than that view.
 /// </summary>
 public sealed class StoredUsers(StateStore store)
 {
@@ -57,7 +57,7 @@ public sealed class StoredUsers(StateStore store)
     /// <param name="after">A log position, as in <see cref="UserTombstone.RemovedAt"/>; empty to start at the beginning.</param>
     public IReadOnlyList<UserTombstone> Removed(InstanceId instance, string after)
     {
-        // Do not fail if the flush fails, because instances must be able to start on a full disk.
+        // Write pending rows first, but continue if the disk is full. Instances must be able to start even on a full disk.
         store.TryFlush();
         var prefix = UserTombstoneRow.PrefixOf(instance);
         return store.ReadRows(database =>
@@ -65,8 +65,8 @@ public sealed class StoredUsers(StateStore store)
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
-            // Sort by the log position of the removal. The rows' key order is not enough: one row without a user name summarizes
-            // the earliest removals, but its key sorts last.
+            // Sort the removals by their log position instead of by row key. The earliest removals are summarized in one row
+            // without a user name, and that row's key sorts last.
             return ReadRemoved(rows)
                 .Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0)
                 .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)
@@ -74,7 +74,9 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
-    /// <summary>Returns one tombstone for each instance that the user was removed from.</summary>
+    /// <summary>
+    /// Returns one record of the user's removal (a tombstone) for each instance that the user was removed from.
+    /// </summary>
     /// <param name="key">The key of a <see cref="UserName"/>.</param>
     public IReadOnlyList<UserTombstone> RemovalsOf(string component, string key)
     {

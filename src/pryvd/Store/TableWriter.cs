@@ -24,8 +24,8 @@ internal sealed class TableWriter(Database database, Table table)
             {
                 digest = digest.Add(RowHash.Compute(table, row.Key, row.Value));
 
-                // Use a plain INSERT for a new row, so that an unexpected duplicate fails. Replacing the duplicate would leave
-                // its hash in the digest forever.
+                // Use a plain INSERT for a new row, so that the write fails if the key unexpectedly exists. Overwriting the
+                // existing row would leave that row's hash in the digest forever.
                 (row.IsNew ? _add : _put).Bind(1, row.Key).Bind(2, row.Value).Run();
             }
         }
@@ -45,7 +45,7 @@ internal sealed class TableWriter(Database database, Table table)
     }
 }
 
-/// <summary>The only code path that changes replicated rows on disk.</summary>
+/// <summary>Writes replicated rows to disk. No other class changes these rows.</summary>
 internal sealed class RowWriter(Database database)
 {
     private readonly TableWriter[] _tables = [.. Tables.All.Select(table => new TableWriter(database, table))];

@@ -36,7 +36,7 @@ internal sealed class WriteBehind : IDisposable
     private bool _stopped;
 
     /// <summary>Starts the writer thread.</summary>
-    /// <param name="written">The index up to which rows are on disk.</param>
+    /// <param name="written">The log index up to which rows are already on disk.</param>
     /// <param name="options">Limits how many rows are buffered, and for how long.</param>
     /// <param name="write">Writes rows in one transaction. Returns false if the disk is full, and is then retried.</param>
     /// <param name="onFailure">Called if a write fails. Nothing is written after that.</param>
@@ -46,7 +46,7 @@ internal sealed class WriteBehind : IDisposable
         _thread = BackgroundThread.Start("state-writer", Run);
     }
 
-    /// <summary>The index up to which rows are on disk.</summary>
+    /// <summary>The log index up to which rows are on disk.</summary>
     public LogIndex Written
     {
         get
@@ -58,7 +58,7 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>Adds the rows of one entry, if any. Blocks while the buffer is full.</summary>
+    /// <summary>Adds the row changes of one log entry, if it has any. Blocks while the buffer is full.</summary>
     public void Add(RowChanges? changes, StoreProgress progress)
     {
         lock (_gate)
@@ -119,8 +119,8 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. All recent replies are in memory, so
-    /// a recently created request id never needs a disk lookup.
+    /// Looks up the stored reply to a request in memory. Returns false if the caller must check the disk instead. All recent
+    /// replies are in memory, so a recently created request id never needs a disk lookup.
     /// </summary>
     /// <param name="found">The reply row, or null if there is no reply.</param>
     public bool TryFindReply(Model.RequestId id, string key, out string? found)
@@ -264,7 +264,8 @@ internal sealed class WriteBehind : IDisposable
 
     /// <summary>
     /// Waits before retrying a write on a full disk. Returns false if the node is stopping. During the wait, flushes fail, but
-    /// entries are still applied until the buffer is full. The Raft log retains those entries.
+    /// log entries are still applied in memory until the buffer is full. Nothing is lost, because the Raft log retains those
+    /// entries.
     /// </summary>
     private bool WaitForFreeSpace()
     {

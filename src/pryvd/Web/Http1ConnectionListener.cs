@@ -79,7 +79,10 @@ internal sealed class Http1ConnectionListener
         }
     }
 
-    /// <summary>Returns null if the connection closes or the server stops before the protocol is known.</summary>
+    /// <summary>
+    /// Returns whether the client speaks HTTP/2. Returns null if the connection closes or the server stops before the protocol is
+    /// known.
+    /// </summary>
     private static async Task<bool?> IsHttp2Async(ConnectionContext connection)
     {
         var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested

@@ -40,7 +40,9 @@ internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Ha
 
     public static byte[] HashOf(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
 
-    /// <summary>Tokens must be unique, because the token determines the caller's name and permission.</summary>
+    /// <summary>
+    /// Rejects a token that appears more than once, because the token alone determines the caller's name and permission.
+    /// </summary>
     private static void RequireUniqueTokens(string path, IEnumerable<(HttpToken Token, int Number)> tokens)
     {
         if (tokens.GroupBy(line => Convert.ToHexString(line.Token.Hash)).FirstOrDefault(same => same.Skip(1).Any()) is { } twice)

@@ -9,7 +9,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Binds the methods of a service as a gRPC server does, with the same interceptors: the audit log and error mapping.
+/// Registers the methods of a gRPC service for the JSON API. Calls go through the same interceptors as in the gRPC server: audit
+/// logging and error mapping.
 /// </summary>
 /// <param name="methods">Receives the bound methods.</param>
 /// <param name="audit">

@@ -21,7 +21,7 @@ internal sealed class WebServer : IAsyncDisposable
 
     /// <summary>
     /// Maximum number of connections per listener. At the limit, the connection that has been idle longest is closed. The value
-    /// is below the node's limit on open watch streams, so that TCP clients cannot use up all of those streams.
+    /// is lower than the node's limit on streams that watch for changes, so that TCP clients cannot use up all of those streams.
     /// </summary>
     private const int MaxConnections = 128;
 

@@ -23,7 +23,7 @@ internal sealed class VersionFolders(AgentPaths paths)
     private readonly Dictionary<string, long> _unneededSince = new(StringComparer.Ordinal);
     private AgentEffect.KeepVersions? _needed;
 
-    /// <summary>How long to keep an unused version that may be needed again.</summary>
+    /// <summary>How long to keep an unused component version that may be needed again.</summary>
     public TimeSpan ShortRetention { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>

@@ -30,8 +30,8 @@ internal sealed class VersionInstaller(
     public VersionFolders Folders { get; } = new(self.Paths);
 
     /// <summary>
-    /// Returns the retention of a version (see <see cref="Prune"/>). If set, old versions are pruned before a fetch when the disk
-    /// is nearly full.
+    /// Returns how long to keep a component version (see <see cref="Prune"/>). If this callback is set, old versions are deleted
+    /// before a download when the disk is nearly full.
     /// </summary>
     public Func<string, string, VersionRetention>? StayOf { get; init; }
 
@@ -119,7 +119,7 @@ internal sealed class VersionInstaller(
         }
     }
 
-    /// <param name="bundles">The stored archives of the bundles, by hash.</param>
+    /// <param name="bundles">The paths of the stored archives that contain the component's file bundles, by hash.</param>
     private void Unpack(string folder, ComponentSpec spec, string? artifact, Dictionary<string, string> bundles)
     {
         DurableFile.CreateFolder(self.Paths.Versions);

@@ -187,8 +187,8 @@ internal sealed class CheckRunner(
             }
             catch (DriverException)
             {
-                // Ignores the driver error, because the health check itself passed. The code that lists processes handles driver
-                // errors.
+                // The driver error can be ignored, because the health check itself passed. Driver errors are handled when the
+                // agent next lists its processes.
                 return null;
             }
         }

@@ -4,7 +4,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// How long a shutdown waits for the leader to reassign this node's instances to other nodes. The leader may be this node.
+    /// How long a shutdown waits for the leader to reassign this node's instances to other nodes. This node may itself be the
+    /// leader.
     /// </summary>
     private const int ReassignWaitMs = 1_000;
 

@@ -24,8 +24,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Handles data of removed users that was found in an instance. Flags each part of the instance that defines the 'delete'
-    /// hook. While any part is flagged, the whole instance receives no traffic. The flag stays until the data is deleted.
+    /// Handles data of removed users that was found in an instance. Flags each of the instance's programs (parts) that defines
+    /// the 'delete' hook. The instance receives no traffic until all flagged programs have deleted the data.
     /// </summary>
     private void OnRemovedUsersFound(InstanceId instance)
     {

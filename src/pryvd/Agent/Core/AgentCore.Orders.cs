@@ -117,8 +117,8 @@ public sealed partial class AgentCore
         && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
-    /// Returns the lease that the instance may still hold from before this node was reinstalled. Returns null if no lease was
-    /// granted, or if the process driver knows the process that holds the lease.
+    /// Returns a lease from before this node was reinstalled, under which the instance may still be running. Returns null if no
+    /// lease was granted, or if the process driver already tracks the process that holds the lease.
     /// </summary>
     private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
         assignment.IsLeased
@@ -269,7 +269,7 @@ public sealed partial class AgentCore
             .ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));
         foreach (var runtime in _instances.Values.Where(runtime => runtime.Assignment is not null).ToList())
         {
-            // A lease is granted to a whole instance, so it applies to every part of that instance.
+            // A lease is granted to a whole instance, so it applies to each of the instance's programs (parts).
             foreach (
                 var grant in grants[runtime.Instance.Parent].Where(grant => grant.Generation == runtime.Assignment!.Generation)
             )

@@ -3,19 +3,20 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Decides in which order the parts of an instance start and stop. A part starts only when the parts that it depends on are ready
-/// and the previous version's processes have exited.
+/// Decides in which order the programs (parts) of an instance start and stop. A part starts only when the parts that it depends
+/// on are ready and the previous version's processes have exited.
 /// </summary>
 public sealed partial class AgentCore
 {
     private bool _hasPartChanged;
 
     /// <summary>
-    /// Index of parts by instance, built at the start of each reconciliation. Avoids scanning all instances for each part.
+    /// The programs (parts) of each instance, indexed at the start of each reconciliation. The index avoids scanning all
+    /// instances for each part.
     /// </summary>
     private ILookup<InstanceId, InstanceId> _parts = Array.Empty<InstanceId>().ToLookup(id => id);
 
-    /// <summary>Returns the state of the parts of a component's instances, for display.</summary>
+    /// <summary>Returns the state of each program (part) in a component's instances, for display.</summary>
     public IReadOnlyList<InstanceRuntime> PartsOf(string component) =>
         [
             .. _instances
@@ -31,20 +32,20 @@ public sealed partial class AgentCore
         && run.Run == again
         && !runtime.StopRequested.Contains(again);
 
-    /// <summary>Returns the other known parts of the same instance, including those of a previous version.</summary>
+    /// <summary>Returns the other programs (parts) of the same instance, including those of a previous version.</summary>
     private IEnumerable<InstanceRuntime> Siblings(InstanceRuntime runtime) =>
         _parts[runtime.Instance.Parent]
             .Where(other => other != runtime.Instance && _instances.ContainsKey(other))
             .Select(RuntimeOf);
 
-    /// <summary>Returns the parts in the instance's current assignment.</summary>
+    /// <summary>Returns the programs (parts) in the instance's current assignment.</summary>
     private IEnumerable<InstanceRuntime> Parts(InstanceRuntime runtime) =>
         runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Select(part => RuntimeOf(part.Instance)) : [];
 
     /// <summary>
-    /// Returns the installation state of the version that a part should run. All parts of an instance switch to a new version
-    /// together. A part therefore counts as ready only when all other changed parts are ready too. Until then, the old processes
-    /// keep running.
+    /// Returns the installation state of the version that one of an instance's programs (parts) should run. All parts switch to a
+    /// new version together, so a part counts as ready only when all other changed parts are ready too. Until then, the old
+    /// processes keep running.
     /// </summary>
     private VersionInstallState VersionOf(InstanceRuntime runtime)
     {
@@ -58,8 +59,8 @@ public sealed partial class AgentCore
                 is { } failed
         )
         {
-            // The installation failed for another part of the instance. That part retries the installation, so this part
-            // schedules no retry of its own.
+            // The installation failed for another program (part) of the same instance. That program retries the installation, so
+            // no second retry is scheduled here.
             return failed with { RetryAtMs = failed.RetryAtMs is null ? null : long.MaxValue };
         }
 
@@ -77,7 +78,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a part is not running now, but has already run with its current assignment. Its next start is then only a restart.
+    /// Whether a program (part) is not running now, but has already run under its current assignment. Its next start is then only
+    /// a restart.
     /// </summary>
     private static bool IsResuming(InstanceRuntime part) => part is { Current: null, LastEnd: { } last } && part.IsUpToDate(last);
 
@@ -88,7 +90,7 @@ public sealed partial class AgentCore
         runtime.Version is { } key ? _versions.GetValueOrDefault(key, VersionInstallState.Unknown) : VersionInstallState.Unknown;
 
     /// <summary>
-    /// If the part must wait for other parts of its instance before it starts, returns a step that reports the wait. Otherwise
+    /// Returns a "waiting" status if this program (part) cannot start yet because of other programs of its instance. Otherwise
     /// returns null.
     /// </summary>
     private LocalStep? WaitForParts(InstanceRuntime runtime)
@@ -134,16 +136,19 @@ public sealed partial class AgentCore
 
     private static bool IsOutdated(InstanceRuntime runtime) => runtime.Current is { } run && !runtime.IsUpToDate(run);
 
-    /// <summary>Returns the part whose network this part shares, or null.</summary>
+    /// <summary>
+    /// If this container uses the network of another container in the same instance, returns that container's state. Otherwise
+    /// returns null.
+    /// </summary>
     private InstanceRuntime? OwnerOfNetwork(InstanceRuntime runtime) =>
         runtime.Assignment is { Parent: not null, Spec.Network: not ("" or PartNetwork.Node or PartNetwork.None) and var owner }
             ? RuntimeOf(runtime.Instance with { Part = owner })
             : null;
 
     /// <summary>
-    /// Whether this part uses another part's container network, and that other container has exited or restarted. This part is
-    /// then unreachable, and podman cannot remove the other container until this part stops. Process numbers only increase, so a
-    /// higher number reveals a restart even after the daemon has restarted.
+    /// Whether this container uses the network of another container that has exited or restarted. This container is then
+    /// unreachable, and podman cannot remove the other container until this one stops. A restart is detected by its higher
+    /// process number, which works even after the daemon has restarted.
     /// </summary>
     private bool HasLostNetwork(InstanceRuntime runtime) =>
         _stopsAtMs is null
@@ -171,8 +176,8 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Whether a part must keep running until the parts that depend on it have stopped. A part that fails its health checks does
-    /// not wait.
+    /// Whether a program (part) must keep running until the programs that depend on it have stopped. A program that fails its
+    /// health checks does not wait.
     /// </summary>
     private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
@@ -185,8 +190,8 @@ public sealed partial class AgentCore
             );
 
     /// <summary>
-    /// Whether another part of the same instance has already stopped. If so, client requests are no longer routed to this
-    /// instance.
+    /// Whether another program (part) of the same instance has already stopped. If so, client requests are no longer routed to
+    /// this instance.
     /// </summary>
     private bool HasSiblingStopped(InstanceRuntime runtime) =>
         Parts(runtime).Any(other => other.Instance != runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));

@@ -4,12 +4,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Handles the <c>release</c> hook and the release steps, which run before a version starts.</summary>
+/// <summary>
+/// Runs the <c>release</c> hook and the release steps. These are one-time commands, such as database migrations, that run before
+/// a component version starts.
+/// </summary>
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A folder status that is always "ready". The 'release' hook and stand-ins (temporary processes during an update) get this
-    /// status, because they use their instance's folder and need no folder of their own.
+    /// A folder status that is always "ready", for processes that use their instance's folder and need none of their own. These
+    /// are the 'release' hook and the temporary processes that serve requests during an update.
     /// </summary>
     private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
     {
@@ -45,9 +48,9 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the installation state to report while a part waits for the 'release' hook, and otherwise null. During an update,
-    /// all parts of the previous version keep running until the hook finishes. At other times, only the part that defines the
-    /// hook waits for it.
+    /// Returns the installation state to report while a program (part) waits for the 'release' hook, and otherwise null. During
+    /// an update, all programs of the previous version keep running until the hook finishes. At other times, only the program
+    /// that defines the hook waits for it.
     /// </summary>
     private VersionInstallState? PendingRelease(InstanceRuntime runtime)
     {
@@ -78,9 +81,9 @@ public sealed partial class AgentCore
             );
         }
 
-        // The Releasing stage pauses the update's timeout, so report this stage only after the 'release' hook has started. Before
-        // that, the hook may be waiting for a part that cannot become healthy without the update, and the timeout must be able to
-        // expire.
+        // Report the Releasing stage only after the 'release' hook has started, because this stage pauses the update's timeout.
+        // Before it starts, the hook may be waiting for a dependency that never becomes healthy. The timeout must be able to
+        // expire in that case.
         var hasStarted = !release.IsIdle || IsResuming(release);
         return VersionInstallState.Unknown with { Stage = hasStarted ? VersionStage.Releasing : VersionStage.Preparing };
     }
@@ -157,8 +160,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Delays the 'release' hook until the parts that it depends on, such as a database, are healthy. These parts may still be
-    /// running the previous version.
+    /// Delays the 'release' hook until the programs that it depends on, such as a database, are healthy. These programs may still
+    /// be running the previous version.
     /// </summary>
     private LocalStep? WaitForReleaseDependencies(InstanceRuntime runtime)
     {

@@ -10,7 +10,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// When an instance restarts for a configuration change, a part that does not use the changed values keeps running.
+    /// When an instance restarts for a configuration change, lets each of its programs (parts) keep running if it does not use
+    /// the changed values.
     /// </summary>
     private void SkipUnneededRestart(InstanceRuntime runtime)
     {

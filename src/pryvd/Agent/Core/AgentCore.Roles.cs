@@ -24,8 +24,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the configuration hashes to record for a newly started process. If no replica is the primary at the moment, a
-    /// follower keeps its previous role and data.
+    /// Returns the configuration hashes to record for a newly started process, including the hash of its replica role. If there
+    /// is currently no primary, a follower keeps its previous role and data.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> StartHashesOf(InstanceRuntime runtime)
     {

@@ -30,8 +30,8 @@ public sealed partial class AgentCore
 
         _hasPartChanged = false;
         _parts = _instances.Keys.ToLookup(id => id.Parent);
-        // First decide which parts can skip a pending restart of their instance. The next step of every part depends on these
-        // decisions.
+        // First decide which programs (parts) can keep running during a restart of their instance. All later steps depend on
+        // these decisions.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
         foreach (var instance in _instances.Keys.ToList())
         {
@@ -61,8 +61,8 @@ public sealed partial class AgentCore
         UpdateServing();
         if (_hasPartChanged)
         {
-            // Schedules another reconciliation immediately. A part that was handled earlier in this reconciliation may be waiting
-            // for the change that was just made.
+            // Schedule another reconciliation immediately. A program that was already handled in this reconciliation may be
+            // waiting for the change that was just made.
             Wake(_nowMs);
         }
     }
@@ -371,7 +371,7 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Sends the latest lease expiry that the leader granted to the process driver. This method can extend a lease but never
+    /// Tells the process driver the latest lease expiry that the leader has granted. This method can extend a lease but never
     /// shortens it.
     /// </summary>
     private void RenewLease(InstanceRuntime runtime)

@@ -79,7 +79,9 @@ public sealed partial class AgentCore
         && !(runtime.Assignment!.Previous is { HasOtherParts: true } && MainProcesses(runtime).Any(RunsOtherVersion))
         && !UnfinishedSteps(runtime).Any(step => NeedsChangedPart(step, acceptsStandIns: false));
 
-    /// <summary>Whether a part depends on another part that must be updated first, such as a database.</summary>
+    /// <summary>
+    /// Whether a program (part) depends on another program of its instance that must be updated first, such as a database.
+    /// </summary>
     private bool NeedsChangedPart(InstanceRuntime part, bool acceptsStandIns) =>
         part.Assignment!.Spec.After.Keys.Select(name => RuntimeOf(part.Instance with { Part = name }))
             .Concat(OwnerOfNetwork(part) is { } owner ? [owner] : [])
@@ -235,8 +237,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a part that must be updated has to keep running for now. The old process of another part may still need this part
-    /// to finish its open requests.
+    /// Whether a program (part) must keep running its old version for now. Another program of the instance may still need it to
+    /// finish open requests.
     /// </summary>
     private bool WaitsForHandover(InstanceRuntime runtime) =>
         _stopsAtMs is null

@@ -410,8 +410,8 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Records on disk that the instance's data folder was created. A later loss of the folder is then detected even if the
-    /// cluster has not yet recorded the creation.
+    /// Records on disk that the instance's data folder was created. If the folder is lost later, this node detects the loss even
+    /// if the cluster never learned that the folder existed.
     /// </summary>
     private void OnFolderCreated(AgentEvent.FolderCreated made)
     {

@@ -49,7 +49,7 @@ public abstract record AgentEffect
     /// Cleans up after an instance that is no longer assigned to this node. The scratch folder is deleted. The data folder is
     /// retained, and its path is logged.
     /// </summary>
-    /// <param name="IsLast">False if other parts of the instance remain and still use the shared folder.</param>
+    /// <param name="IsLast">False if other programs (parts) of the instance remain and still use the shared folder.</param>
     public sealed record CleanUp(InstanceId Instance, bool IsLast = true) : AgentEffect;
 
     /// <summary>
@@ -58,8 +58,9 @@ public abstract record AgentEffect
     public sealed record Start(StartRequest Request) : AgentEffect
     {
         /// <summary>
-        /// The assignment of the 'release' hook. Set only when starting the hook or the process that defines the hook. If the
-        /// instance's current data does not need the hook, the result is <see cref="AgentEvent.ReleaseSkipped"/>.
+        /// The assignment of the 'release' hook, which runs before a new version starts. Set only when starting the hook or the
+        /// program that defines it. If the hook need not run on the instance's current data, the result is
+        /// <see cref="AgentEvent.ReleaseSkipped"/>.
         /// </summary>
         public Assignment? Releasing { get; init; }
     }

@@ -63,7 +63,7 @@ public abstract record AgentEvent
     /// <param name="IsPermanent">True if a retry cannot succeed.</param>
     public sealed record VersionFailed(VersionKey Key, string Reason, bool IsPermanent) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.CreateFolder"/>: the home or scratch folder exists.</summary>
+    /// <summary>Answers <see cref="AgentEffect.CreateFolder"/>: the instance's data folder or scratch folder exists.</summary>
     /// <param name="HasRemovedUsers">Whether the folder may contain data of users who were removed from the instance.</param>
     public sealed record FolderCreated(InstanceId Instance, long Generation, bool HasRemovedUsers = false) : AgentEvent
     {
@@ -140,10 +140,10 @@ public abstract record AgentEvent
     /// <summary>A job step on this node has finished or changed its status. The leader must be notified immediately.</summary>
     public sealed record WorkChanged : AgentEvent;
 
-    /// <summary>An operator requested a restart of this part only.</summary>
+    /// <summary>An operator requested a restart of a single program (part), not of its whole instance.</summary>
     public sealed record RestartRequested(InstanceId Instance) : AgentEvent;
 
-    /// <summary>The node's capacity, score and tags were measured.</summary>
+    /// <summary>The node's capacity, placement score and tags were measured.</summary>
     public sealed record Measured(NodeMeasure Measure) : AgentEvent;
 
     /// <summary>

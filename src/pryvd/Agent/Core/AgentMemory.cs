@@ -50,8 +50,10 @@ public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IC
 /// <summary>
 /// The last accepted assignment of an instance. Includes the stop policy, which is still needed after the assignment is removed.
 /// </summary>
-/// <param name="HomeMade">Whether the data folder was created on this node under this assignment, even if the cluster has not
-/// recorded the creation.</param>
+/// <param name="HomeMade">
+/// Whether the instance's data folder was created on this node under this assignment. May be true before the cluster has learned
+/// of the folder.
+/// </param>
 /// <param name="PreviousLease">An earlier lease under which the instance may still be running. Null once this node has started
 /// the instance.</param>
 public sealed record AcceptedAssignment(
@@ -67,7 +69,8 @@ public sealed record AcceptedAssignment(
     public bool HasRemovedUsers { get; init; }
 
     /// <summary>
-    /// Hashes of the configuration that the most recent process has received. See <see cref="Configuration.ContentHashes"/>.
+    /// Hashes of the configuration that the instance's current or last process has received. See
+    /// <see cref="Configuration.ContentHashes"/>.
     /// </summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Configuration.NoHashes;
 }

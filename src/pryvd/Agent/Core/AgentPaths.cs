@@ -46,7 +46,7 @@ public sealed record AgentPaths(string Data)
     public string Version(VersionKey key) =>
         string.Create(CultureInfo.InvariantCulture, $"{Versions}/{key.Component}/{key.Version}-{key.Content}");
 
-    /// <summary>The data folder of an instance, which all of its parts share.</summary>
+    /// <summary>The data folder of an instance, which all of its programs (parts) share.</summary>
     public string Home(InstanceId instance) => $"{Homes}/{instance.Parent}";
 
     /// <summary>The folder into which a move job copies the instance's data, next to the future data folder.</summary>
@@ -71,7 +71,8 @@ public sealed record AgentPaths(string Data)
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/files");
 
     /// <summary>
-    /// The folder of an instance's standby on this node. The name cannot collide with the name of a data folder.
+    /// The folder in which this node stores a standby copy of an instance's data. The name cannot collide with the name of a data
+    /// folder.
     /// </summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
@@ -88,19 +89,19 @@ public sealed record AgentPaths(string Data)
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
     /// <summary>
-    /// The folder of an instance's rendered configuration files. If the instance has no parts, the folder of its temporary
-    /// replacement process (stand-in) is next to the instance's folder, not inside it.
+    /// The folder of an instance's rendered configuration files. For an instance with a single program, the temporary process
+    /// used during an update gets a folder next to the instance's folder, not inside it.
     /// </summary>
     public string FilesOf(InstanceId instance) =>
         instance.Part == StandIns.Name ? $"{Files}/{instance.Parent}.{StandIns.Name}" : $"{Files}/{instance}";
 
-    /// <summary>The instance's root folder, which contains the folders of all its parts.</summary>
+    /// <summary>The instance's root folder, which contains the folders of all its programs (parts).</summary>
     public string RootOf(Assignment assignment) =>
         assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
 
     /// <summary>
-    /// The data folder for an assigned instance or part. A part that is not a container uses a subfolder of the instance's root
-    /// folder. All others use the root folder itself.
+    /// Returns the data folder for an instance or for one of its programs (parts). A part that does not run in a container uses a
+    /// subfolder of the instance's root folder. In all other cases, the root folder itself is used.
     /// </summary>
     public string DataOf(Assignment assignment) => RootOf(assignment) + SubfolderOf(assignment);
 

@@ -18,17 +18,23 @@ public sealed record AgentSelf(
     AgentPaths Paths
 )
 {
-    /// <summary>Describes a node from its record in the cluster state, to preview the configuration of its instances.</summary>
+    /// <summary>
+    /// Builds the description of a node from its record in the cluster state. Used to preview the configuration of the node's
+    /// instances.
+    /// </summary>
     public static AgentSelf FromNode(Node node) =>
         new(node.Id, "", node.Name, node.Datacenter, node.Host, "", new AgentPaths("/"));
 
     /// <summary>The IP address at which peers reach programs on this machine.</summary>
     public string Bind { get; init; } = Address;
 
-    /// <summary>Whether clients may reach instances through the private network, even without a route.</summary>
+    /// <summary>
+    /// Whether the cluster's private network is available. Clients may then connect to instances directly, even if no proxy route
+    /// points to them.
+    /// </summary>
     public bool HasPrivateNetwork { get; init; }
 
-    /// <summary>Path of the socket on which proxies ask for the instance of a user.</summary>
+    /// <summary>Path of the socket on which proxies look up which instance stores a user's data.</summary>
     public string UserLookup => $"{Socket}.users";
 
     /// <summary>Name of the user that the daemon runs as.</summary>

@@ -17,8 +17,8 @@ public sealed record Configuration
     public const string RoleKey = "/role";
 
     /// <summary>
-    /// Key in <see cref="ContentHashes"/> that marks a skipped restart. A restart is skipped if the process's configuration has
-    /// not changed.
+    /// Key in <see cref="ContentHashes"/> that records that a process kept running when its instance was restarted. This is
+    /// allowed if the process's configuration has not changed.
     /// </summary>
     public const string SkippedRestartKey = "/restart";
 

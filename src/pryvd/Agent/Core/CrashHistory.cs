@@ -8,10 +8,12 @@ namespace Pryvd.Agent.Core;
 /// Tracks the crashes of an instance under one assignment, to compute the restart backoff and detect crash loops.
 /// </summary>
 /// <param name="Streak">
-/// Number of crashes since a process last ran without crashing for the whole time window used to detect crash loops.
+/// Number of consecutive crashes. The count is reset when a process stays up for the whole crash loop detection window.
 /// </param>
-/// <param name="RecentCrashes">Times of the latest crashes within the window, on CLOCK_BOOTTIME.</param>
-/// <param name="IsLoop">Whether the instance is in a crash loop. Cleared when a process stays up for the whole window.</param>
+/// <param name="RecentCrashes">Times of the latest crashes within the crash loop detection window, on CLOCK_BOOTTIME.</param>
+/// <param name="IsLoop">
+/// Whether the instance is in a crash loop. Cleared when a process stays up for the whole crash loop detection window.
+/// </param>
 /// <param name="NextAtMs">Earliest time of the next start.</param>
 public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes, bool IsLoop, long NextAtMs)
 {
@@ -58,8 +60,8 @@ public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes
     }
 
     /// <summary>
-    /// How long an instance in a crash loop must run before it counts as healthy. If its crashes were further apart than this,
-    /// they would not be detected as a crash loop.
+    /// How long an instance in a crash loop must run before it counts as healthy again. The duration is the longest interval
+    /// between crashes that still counts as a crash loop.
     /// </summary>
     public static int StableAfterMs(RestartPolicy policy) => policy.LoopWindowMs / Math.Max(1, policy.LoopCrashes);
 }

@@ -23,7 +23,9 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public Configuration? Configuration =>
         LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Assignment!)) ? last : null;
 
-    /// <summary>The <see cref="Core.Configuration.ContentHashes"/> that the most recent process has received.</summary>
+    /// <summary>
+    /// The <see cref="Core.Configuration.ContentHashes"/> that the instance's current or last process has received.
+    /// </summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Core.Configuration.NoHashes;
 
     /// <summary>Id of the process that is currently being notified of changed files.</summary>
@@ -56,8 +58,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public long? ListeningRun { get; init; }
 
     /// <summary>
-    /// Whether requests should be routed to this process. Tracked only for parts and for processes with the start-first update
-    /// policy.
+    /// Whether requests should be routed to this process. Tracked only if the instance consists of several programs (parts), or
+    /// if updates start the new process before stopping the old one.
     /// </summary>
     public bool Serves { get; init; }
 
@@ -185,8 +187,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public bool IsIdle => Alive.Count == 0 && Starting is null;
 
     /// <summary>
-    /// Whether the instance must run once per boot and has not run since the last boot. This can be detected because the process
-    /// driver reports an exit time only for processes that exited after the last boot.
+    /// Whether the instance must run once per boot and has not run since the last boot. The process driver reports exit times
+    /// only for the current boot, so a missing exit time means that the instance has not run yet.
     /// </summary>
     public bool AwaitsBoot =>
         Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
@@ -251,7 +253,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public static string RestartKey(Assignment assignment) => assignment.Restart.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>The status of an instance's home or scratch folder.</summary>
+/// <summary>The status of an instance's data folder or scratch folder.</summary>
 /// <param name="RecheckAtMs">
 /// When the folder should be checked again. If the folder is ready, the check is postponed until the first instance start after
 /// this time.
@@ -313,11 +315,12 @@ public sealed record LocalStatus(
     public StatusReason ReasonCode { get; init; }
 
     /// <summary>
-    /// The ports that are serving requests. Set only in the status of a whole instance, not in the status of a part.
+    /// The ports that are serving requests. Set only in the status of a whole instance, not in the status of one of its programs
+    /// (parts).
     /// </summary>
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
-    /// <summary>The names of the parts that have failed and are not retried, separated by spaces.</summary>
+    /// <summary>The names of the instance's programs (parts) that have failed and are not retried, separated by spaces.</summary>
     public string FailedParts { get; init; } = "";
 
     /// <summary>

@@ -248,7 +248,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Returns the step for a running process. A healthy process serves no requests until the data of removed users is deleted.
+    /// Returns the next action and status for a running process. A healthy process serves no requests until the data of removed
+    /// users is deleted.
     /// </summary>
     public static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
@@ -451,9 +452,9 @@ public static class LocalDiff
         );
 
     /// <summary>
-    /// Whether a release step can be skipped after a rollback, because the step already succeeded when the restored version was
-    /// first deployed. The 'release' hook is skipped for the same reason. A step that uses a shared folder runs again, because
-    /// the newer version may have written to that folder.
+    /// Whether a release step (a one-time command such as a migration) can be skipped after a rollback. Like the 'release' hook,
+    /// the step already succeeded when the restored version was first deployed. A step that uses a shared folder runs again,
+    /// because the newer version may have changed that folder.
     /// </summary>
     private static bool IsRolledBackStep(InstanceRuntime runtime, Assignment assignment) =>
         runtime.LastEnd is { } last

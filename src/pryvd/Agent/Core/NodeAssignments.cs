@@ -9,7 +9,9 @@ namespace Pryvd.Agent.Core;
 /// <summary>This node's assignments, read from the local copy of the cluster state at one log index.</summary>
 /// <param name="IsNodeKnown">Whether the cluster state includes this node. If false, the node is still catching up and its
 /// assignments are unknown.</param>
-/// <param name="Mine">The assignments. An instance with parts has one assignment per part.</param>
+/// <param name="Mine">
+/// The assignments for this node. An instance that consists of several programs (parts) has one assignment per program.
+/// </param>
 /// <param name="Recorded">The statuses that the cluster has recorded for the current generation of each assignment.</param>
 /// <param name="MaxLeaseMs">
 /// Maximum time for which a lease that was granted to this node earlier can remain valid, as measured on any node's clock.

@@ -3,12 +3,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Combines the state of an instance's parts into a single entry. Reports to the leader contain only one status, one lease and
-/// one replication position per instance.
+/// Combines the states of an instance's programs (parts) into one state for the instance. Reports to the leader contain only one
+/// status, one lease and one replication position per instance.
 /// </summary>
 internal static class PartAggregator
 {
-    /// <summary>Separates the status texts of two parts. The separator may also occur inside a status text.</summary>
+    /// <summary>
+    /// Separates the status texts of an instance's programs (parts). The separator may also occur inside a status text.
+    /// </summary>
     private const string Separator = "; ";
 
     /// <summary>States in ascending order of severity.</summary>
@@ -29,10 +31,10 @@ internal static class PartAggregator
         InstanceState.DataLost,
     ];
 
-    /// <summary>Returns one combined entry per instance.</summary>
+    /// <summary>Returns one state per instance, combined from the states of its programs (parts).</summary>
     /// <param name="all">
-    /// The state of all parts. Parts of the same instance must be adjacent in the sequence. A part without an assignment belongs
-    /// to a previous version, or to an instance that is no longer on this node.
+    /// The states of all programs (parts), with those of the same instance next to each other. A program without an assignment
+    /// belongs to a previous version, or to an instance that is no longer on this node.
     /// </param>
     public static IEnumerable<InstanceRuntime> Aggregate(IEnumerable<InstanceRuntime> all)
     {
@@ -59,9 +61,9 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Derives one part's status from the status that the cluster has recorded for the whole instance. The part may still be
-    /// running an earlier version. The result contains only this part's status text. If another part has failed permanently, this
-    /// part is not marked as failed.
+    /// Derives the status of one program (part) from the status that the cluster has recorded for its whole instance. The part
+    /// may still be running an earlier version. The result contains only this part's status text, and is not marked as failed if
+    /// only another part has failed permanently.
     /// </summary>
     public static InstanceStatus StatusOfPart(InstanceStatus status, Assignment assignment)
     {
@@ -87,15 +89,15 @@ internal static class PartAggregator
         };
     }
 
-    /// <summary>Whether a part is one of those for which the instance has given up.</summary>
+    /// <summary>Whether this program (part) has failed permanently, according to the status of its instance.</summary>
     private static bool HasFailed(Assignment part, InstanceStatus status, string detail) =>
         status.FailedParts.Length > 0
             ? status.FailedParts.Split(' ').Contains(part.Instance.Part)
             : !Model.LegacyPhrases.IsWaitingPart(detail);
 
     /// <summary>
-    /// Extracts one part's status text from the combined text that <see cref="DescribePart"/> produced. Empty if the part is not
-    /// mentioned.
+    /// Extracts the status text of one program (part) from the combined text that <see cref="DescribePart"/> produced. Empty if
+    /// the program is not mentioned.
     /// </summary>
     private static string DetailOf(Assignment part, string all)
     {
@@ -114,7 +116,9 @@ internal static class PartAggregator
                 );
     }
 
-    /// <summary>Merges the parts of one instance. Returns null if the instance is no longer assigned to this node.</summary>
+    /// <summary>
+    /// Merges the states of an instance's programs (parts). Returns null if the instance is no longer assigned to this node.
+    /// </summary>
     private static InstanceRuntime? AggregateInstance(List<InstanceRuntime> group)
     {
         var (assigned, leftover) = (
@@ -155,8 +159,8 @@ internal static class PartAggregator
     /// <summary>Returns the ports that are serving requests even though the instance's overall state is not healthy.</summary>
     private static ServedPorts ServedPortsOf(InstanceRuntime instance, List<InstanceRuntime> group)
     {
-        // A replica serves requests only once its role is applied. No part serves requests while its data may be frozen or may
-        // include data of removed users.
+        // A replica serves requests only after it has taken on its role as primary or follower. No program serves requests while
+        // its data may be frozen or may include data of removed users.
         var isHealthy = instance.Status!.State == InstanceState.Healthy;
         if (!isHealthy && (instance.Assignment!.Spec.IsReplicated || group.Exists(MayHaveUnfitData)))
         {
@@ -174,8 +178,8 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Whether a part must not serve requests yet, because its data may still be frozen or may include data of removed users.
-    /// Also true if the data has not been checked yet.
+    /// Whether a program (part) must not serve requests yet, because its data may still be frozen or may include data of removed
+    /// users. Also true if the data has not been checked yet.
     /// </summary>
     private static bool MayHaveUnfitData(InstanceRuntime part) =>
         part.Assignment is { IsAuxiliary: false, Spec.Hooks: var hooks }
@@ -183,7 +187,7 @@ internal static class PartAggregator
         && (part.NeedsThaw || part.HasRemovedUsers || part is { Current: null, LastEnd: null });
 
     /// <summary>
-    /// Whether a part is still running the previous version and is healthy, while the new version is being prepared.
+    /// Whether a program (part) is still running the previous version and is healthy, while the new version is being prepared.
     /// </summary>
     private static bool StillRunsPrevious(InstanceRuntime part) =>
         part is { Status.State: InstanceState.Healthy, Current: { } run } && !part.IsUpToDate(run);
@@ -203,19 +207,19 @@ internal static class PartAggregator
         };
 
     /// <summary>
-    /// Returns the instance's status, which uses the most severe state of any part. The status text lists the parts that are not
-    /// healthy.
+    /// Returns the instance's status, which is the most severe state of any of its programs (parts). The status text lists the
+    /// programs that are not healthy.
     /// </summary>
     private static LocalStatus StatusOf(List<InstanceRuntime> parts)
     {
-        // Completed run-once parts are ignored. The instance is done when all of its parts have completed.
+        // Run-once programs that have completed are ignored. The instance is done when all of its programs have completed.
         var counted = parts.FindAll(part => part.Status!.ReasonCode != StatusReason.Done);
         var isDone = counted.Count == 0;
         counted = isDone ? parts : counted;
         if (counted.Exists(StillRunsPrevious))
         {
-            // Leaves the new version's release steps out of the instance's status. Their progress is already shown in the status
-            // of the parts that wait for them.
+            // Leaves the new version's release steps, such as migrations, out of the instance's status. Their progress is already
+            // shown in the status of the programs that wait for them.
             counted =
             [
                 .. counted
@@ -254,7 +258,7 @@ internal static class PartAggregator
                 LocalStatus.MaxDetail
             );
 
-    /// <summary>Returns the reason code of the first part that is mentioned in the instance's status text.</summary>
+    /// <summary>Returns the reason code of the first program (part) that is mentioned in the instance's status text.</summary>
     private static StatusReason ReasonOf(List<LocalStatus> parts)
     {
         if (parts.Exists(part => part.ReasonCode == StatusReason.GivenUp))

@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The network that the containers of an instance share. Each container is reachable by the name of its part. A part that is not
-/// a container uses the node's network, and containers reach it by name as well.
+/// Configures the network that the programs (parts) of an instance share. Each container is reachable by its part name. A part
+/// that is not a container uses the node's network, and containers reach it by name as well.
 /// </summary>
 internal static class PartNetworks
 {
@@ -14,10 +14,13 @@ internal static class PartNetworks
     private const string Loopback = "127.0.0.1";
     private const string LoopbackPrefix = "127.";
 
-    /// <summary>Whether the part is a container that does not use the node's network.</summary>
+    /// <summary>Whether the program runs in a container that does not use the node's network.</summary>
     public static bool IsIsolated(Assignment assignment) => assignment.Parent is not null && IsIsolated(assignment.Spec);
 
-    /// <summary>Returns the container network settings of a part, or null if the part uses the node's network.</summary>
+    /// <summary>
+    /// Returns the container network settings for one program (part) of an instance, or null if the program uses the node's
+    /// network.
+    /// </summary>
     public static ContainerNetwork? For(Assignment assignment, AgentSelf self) =>
         !IsIsolated(assignment)
             ? null
@@ -33,7 +36,8 @@ internal static class PartNetworks
                 [
                     .. assignment
                         .Spec.Ports.Where(port => port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment))
-                        // Publishes no ports for an isolated clone, because the guard process forwards its ports instead.
+                        // Publishes no ports for a cloned component that is isolated from the network, because the guard process
+                        // forwards its ports instead.
                         .Where(_ => assignment.Spec.Cloned is not { IsIsolated: true })
                         .SelectMany(port =>
                             HostsOf(port, self)
@@ -62,8 +66,8 @@ internal static class PartNetworks
             };
 
     /// <summary>
-    /// Returns the port number under which a part reaches one of its instance's ports. This is the container's port number if the
-    /// part runs in a container network, and otherwise the host's port number.
+    /// Returns the port number that a program (part) uses to reach a port of its own instance. This is the container's port
+    /// number if the program runs in a container network, and otherwise the host's port number.
     /// </summary>
     public static int PortFor(Assignment assignment, string name, int number) =>
         IsIsolated(assignment) && assignment.Spec.Ports.FirstOrDefault(port => port.Name == name)?.Inside is { } inside
@@ -87,8 +91,8 @@ internal static class PartNetworks
     }
 
     /// <summary>
-    /// Returns the name of the part whose ports this container publishes. A temporary replacement process (stand-in) publishes
-    /// the ports of the part that it replaces.
+    /// Returns the name of the program (part) whose ports this container publishes. A temporary container that serves requests
+    /// during an update publishes the ports of the program that it replaces.
     /// </summary>
     private static string PublisherOf(Assignment assignment) =>
         assignment.IsStandIn ? assignment.Owner.Part : assignment.Instance.Part;
@@ -96,8 +100,8 @@ internal static class PartNetworks
     private static bool IsIsolated(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 
     /// <summary>
-    /// Returns the name of the part that publishes a port on the node. If the port belongs to a part that uses another part's
-    /// network, the other part publishes it.
+    /// Returns the name of the container that publishes a port on the node. If the port's container uses another container's
+    /// network, that other container publishes the port.
     /// </summary>
     private static string OwnerOf(Assignment assignment, PortSpec port) =>
         assignment.Parent!.Spec.Parts.First(part => part.Name == port.Part) is { Network: { Length: > 0 } other }
@@ -105,8 +109,8 @@ internal static class PartNetworks
             : port.Part;
 
     /// <summary>
-    /// Returns the address at which containers reach parts that run on the host (PRYVD_BIND). Empty for a loopback or IPv6
-    /// address, which containers cannot reach.
+    /// Returns the address (PRYVD_BIND) at which containers reach programs that run directly on the host. Empty for a loopback or
+    /// IPv6 address, which containers cannot reach.
     /// </summary>
     private static string NodeOf(AgentSelf self) =>
         self.Bind.StartsWith(LoopbackPrefix, StringComparison.Ordinal) || self.Bind.Contains(':', StringComparison.Ordinal)

@@ -37,7 +37,7 @@ public sealed record ReportSchedule(
     private const int MinTimeoutMs = 500;
     private const int MaxTimeoutMs = 3_000;
 
-    /// <summary>Hash of the data folders that the leader has recorded for this node, taken from its last reply.</summary>
+    /// <summary>Hash of the leader's list of the data folders on this node, taken from the leader's last reply.</summary>
     private long LeaderHomesHash { get; init; }
 
     /// <summary>
@@ -189,8 +189,8 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>
-    /// Until 0.6: writes the reason code into the status text as a fixed phrase. The cluster may still contain version 0.4 nodes,
-    /// which search the status text for these phrases.
+    /// Writes the reason code into the status text as a fixed phrase, because version 0.4 nodes search the text for these
+    /// phrases. This compatibility code is needed until version 0.6.
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {

@@ -246,7 +246,10 @@ public static class StartRequestBuilder
             [InstanceVariables.Data] = image.Data.FirstOrDefault("/"),
         };
 
-    /// <summary>The environment of prepare steps: everything that is the same for all instances of a version on this node.</summary>
+    /// <summary>
+    /// Returns the environment for a component's prepare steps. It contains only the variables that are the same for all
+    /// instances of the version on this node.
+    /// </summary>
     public static SortedDictionary<string, string> EnvironmentOfPrepare(
         VersionKey key,
         ComponentSpec spec,
@@ -283,7 +286,8 @@ public static class StartRequestBuilder
         };
 
     /// <summary>
-    /// Adds the component's environment to the base environment. Its values may reference base variables and cluster variables.
+    /// Adds the environment variables from the component file to the base environment. The added values may reference variables
+    /// of the base environment and cluster variables.
     /// </summary>
     private static SortedDictionary<string, string> WithComponentEnvironment(
         SortedDictionary<string, string> baseEnvironment,

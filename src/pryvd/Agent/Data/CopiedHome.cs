@@ -11,7 +11,7 @@ namespace Pryvd.Agent.Data;
 /// </summary>
 internal static class CopiedHome
 {
-    /// <summary>Depth of a part's folder within the instance's data folder: HOME/FOLDER/PART.</summary>
+    /// <summary>Depth of the folder of one program (part), counted from the instance's data folder: HOME/FOLDER/PART.</summary>
     private const int LevelsOfPart = 3;
 
     /// <summary>Creates the private parent folder for the copied data.</summary>

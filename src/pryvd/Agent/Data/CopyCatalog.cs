@@ -24,7 +24,9 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     public static CopyCatalog Create(ClusterSession session) =>
         new(new AgentPaths(Path.GetFullPath(session.Context.Folder.Path)), session.ClusterId, new NodeId(session.NodeId));
 
-    /// <summary>Classifies a data folder (home, standby, staging and so on) by its name alone.</summary>
+    /// <summary>
+    /// Determines the purpose of a data folder (live data, standby copy, staging and so on) from its name alone.
+    /// </summary>
     /// <param name="folder">The path below <c>homes</c>.</param>
     public static DataCopy Classify(NodeId node, string folder)
     {

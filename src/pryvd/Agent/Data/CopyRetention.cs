@@ -11,7 +11,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
     /// <summary>Folders whose cleanup failure was already logged, so that each failure is logged only once.</summary>
     private HashSet<string> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>The start of the period during which this node has been running without a jump in the cluster's clock.</summary>
+    /// <summary>The time since which this node has been running continuously, with no jump in the cluster's clock.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
 
     /// <summary>Returns warnings for data folders that are no longer in use but may contain an instance's last writes.</summary>

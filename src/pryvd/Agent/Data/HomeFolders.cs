@@ -78,8 +78,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Ensures that a part's folder exists inside the instance's data folder, which root owns. The folders of container parts are
-    /// created later, when the container starts.
+    /// Ensures that the folder of one program (part) exists inside the instance's data folder, which root owns. Folders for
+    /// containers are created later, when the container starts.
     /// </summary>
     private string? EnsurePart(Assignment assignment, Assignment parent)
     {
@@ -106,10 +106,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return retired;
     }
 
-    /// <summary>Creates a part's folder and sets its owner.</summary>
+    /// <summary>Creates the folder of one of an instance's programs (parts), and sets its owner.</summary>
     /// <param name="isExclusive">
-    /// False for a named folder that several parts share, possibly as different Unix users. The owner of a shared folder is set
-    /// only when the folder is created.
+    /// False for a named folder that several programs share, possibly as different Unix users. The owner of a shared folder is
+    /// set only when the folder is created.
     /// </param>
     private static void EnsurePartFolder(string root, string folder, UserAccount? account, bool isExclusive)
     {
@@ -140,8 +140,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Rejects a symbolic link that root does not own. The component's program could have created such a link before the
-    /// component was split into parts.
+    /// Rejects a symbolic link that root does not own. The component could have created such a link earlier, when it was a single
+    /// program that owned the whole data folder.
     /// </summary>
     /// <exception cref="IOException">The path is a link owned by another user.</exception>
     private static void RequireNoForeignLink(string folder)
@@ -155,8 +155,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Lists the instances whose data folders are on this node, according to this cluster's marker files. A folder with an
-    /// unreadable marker is included, and the error is reported when the folder is used.
+    /// Lists the instances whose data folders are on this node, based on the marker file that identifies each folder. A folder
+    /// with an unreadable marker file is included, and the error is reported when the folder is used.
     /// </summary>
     public HomeList All()
     {
@@ -217,7 +217,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// backed up.
     /// </summary>
     /// <returns>An error message with recovery instructions, or null if the data is complete.</returns>
-    /// <exception cref="IOException">The marker cannot be read.</exception>
+    /// <exception cref="IOException">The marker file that identifies the data folder cannot be read.</exception>
     public static string? FindDataError(Assignment assignment, string folder) =>
         FindDataError(assignment, folder, HomeMarker.Read(folder));
 

@@ -29,9 +29,9 @@ internal sealed partial record HomeMarker(
     public const string FileName = ".pryvd-home";
 
     /// <summary>
-    /// Placeholder generation for a data folder that receives its data before the instance is assigned. The value is the highest
-    /// possible, so that an earlier purge of the component never deletes the folder. The first assignment replaces the
-    /// placeholder with the real generation.
+    /// Placeholder generation for a data folder that receives its data before the instance is assigned. Purging a component
+    /// deletes folders with older generations, so the highest possible value protects this folder. The first assignment replaces
+    /// the placeholder with the real generation.
     /// </summary>
     public const long NoAssignmentYet = long.MaxValue;
 
@@ -85,8 +85,8 @@ internal sealed partial record HomeMarker(
     public string? Released { get; init; }
 
     /// <summary>
-    /// A log position used to detect that a removed user's name was given to a new user. Data that this folder stores under a
-    /// user's name belongs to that user if the user was created at or before this position (see
+    /// A log position used to detect that a removed user's name was given to a new user. If the current user with a name was
+    /// created at or before this position, the folder's data under that name is theirs (see
     /// <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
     /// </summary>
     public string Given
@@ -106,7 +106,7 @@ internal sealed partial record HomeMarker(
     public DateTimeOffset Lineage => ReplacedAt ?? MadeAt;
 
     /// <summary>
-    /// Whether this marker belongs to the data folder that the assignment requires, rather than to an outdated copy of the
+    /// Whether this marker file identifies the data folder that the assignment requires, rather than an outdated copy of the
     /// folder.
     /// </summary>
     public bool IsHomeOf(Assignment assignment) =>
@@ -124,8 +124,8 @@ internal sealed partial record HomeMarker(
             }
             : this;
 
-    /// <summary>Returns null if the folder has no marker.</summary>
-    /// <exception cref="IOException">The file exists but is not a readable marker.</exception>
+    /// <summary>Reads the marker file that identifies a data folder. Returns null if the file does not exist.</summary>
+    /// <exception cref="IOException">The marker file exists, but cannot be read or is invalid.</exception>
     public static HomeMarker? Read(string folder)
     {
         var path = Path.Combine(folder, FileName);
@@ -136,8 +136,7 @@ internal sealed partial record HomeMarker(
 
         try
         {
-            // Does not assume that the marker is a normal file, because the instance's programs can replace it with any kind of
-            // file.
+            // The marker file may not be a regular file, because the instance's programs can replace it with any kind of file.
             return
                 RegularFile.Read(path, MaxBytes) is { } content
                 && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
@@ -151,7 +150,7 @@ internal sealed partial record HomeMarker(
         }
     }
 
-    /// <summary>Returns null if the marker is missing or unreadable.</summary>
+    /// <summary>Reads the marker file that identifies a data folder. Returns null if the file is missing or unreadable.</summary>
     public static HomeMarker? TryRead(string folder)
     {
         try
@@ -171,7 +170,7 @@ internal sealed partial record HomeMarker(
     /// Creates the marker file for a data folder that was restored from a copy. The new marker keeps two facts from the copy's
     /// marker: how old the data is, and which removed users have already been deleted from it.
     /// </summary>
-    /// <param name="copied">The marker found in the restored data, or null.</param>
+    /// <param name="copied">The marker file found in the restored data, or null.</param>
     public static HomeMarker ForRestoredCopy(string clusterId, Assignment assignment, DateTimeOffset now, HomeMarker? copied) =>
         Create(clusterId, assignment, copied?.MadeAt ?? now) with
         {

@@ -9,7 +9,7 @@ namespace Pryvd.Agent.Data;
 /// </summary>
 /// <param name="Removed">Users removed from the instance since <see cref="HomeMarker.Left"/>, oldest first.</param>
 /// <param name="Find">Looks up an existing user by the lookup key of the user's name.</param>
-/// <param name="HasCopy">Whether the instance stores a read-only copy of a user's data.</param>
+/// <param name="HasCopy">Returns whether the instance stores a read-only copy of the given user's data.</param>
 internal sealed record HomeUsers(
     HomeMarker Marker,
     IReadOnlyList<UserTombstone> Removed,
@@ -63,7 +63,7 @@ internal sealed record HomeUsers(
             RemovedAt = Marker.Given.Length > 0 ? Marker.Given : unnamed.RemovedAt,
         };
 
-    /// <summary>Returns the updated marker after the data of removed users was deleted.</summary>
+    /// <summary>Returns the new content of the data folder's marker file after the data of removed users was deleted.</summary>
     /// <param name="until">
     /// Log position up to which the data of removed users has been deleted. The position in the marker file never decreases.
     /// </param>
@@ -80,8 +80,8 @@ internal sealed record HomeUsers(
     /// From then on, new data under a user name belongs to the existing user with that name, not to a removed user.
     /// </summary>
     /// <param name="servedUntil">
-    /// The log position up to which users are known to own the data under their names. A user who is created later may find a
-    /// removed user's data under the same name.
+    /// A Raft log position. Users created up to this position are known to own the data stored under their names. For a user
+    /// created later, that data may belong to a removed user with the same name.
     /// </param>
     public HomeMarker MarkerAfterServing(string servedUntil) =>
         Marker with

@@ -16,8 +16,8 @@ internal static class OwnershipMapper
         PartsWithUser(assignment).ToList().ForEach(part => UserAccount.Find(part.Spec.User!));
 
     /// <summary>
-    /// Finds the files that a part's Unix user owned on the previous node, and changes their owner to that user's id on this
-    /// node. Other files are left unchanged.
+    /// Updates the owner of copied files that belonged to one of the instance's Unix users. Each file gets the id that the same
+    /// user has on this node. Other files are left unchanged.
     /// </summary>
     /// <param name="home">A copy of the instance's data folder that is not in use yet.</param>
     /// <exception cref="IOException">The user does not exist, or chown failed.</exception>

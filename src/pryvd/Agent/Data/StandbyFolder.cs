@@ -9,9 +9,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The on-disk standby of one instance. The standby consists of two directory trees that are updated alternately. Each sync
-/// updates the older tree and then marks it as complete, so a crash during a sync leaves the other tree usable. A third tree may
-/// hold a snapshot from before the last component update. Only root can enter the standby's folder.
+/// The standby copy of one instance's data on this node's disk. It consists of two directory trees that are updated alternately.
+/// Each sync updates the older tree and then marks it as complete, so a crash during a sync leaves the other tree usable. A third
+/// tree may hold a snapshot from before the last component update. Only root can enter the standby's folder.
 /// </summary>
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)

@@ -15,7 +15,7 @@ internal sealed class DirectContainerCommands
 {
     private static long _commandCount;
 
-    // Commands that the engine has not answered yet.
+    // The commands for which the container engine has not yet responded.
     private readonly ConcurrentDictionary<ContainerCommand, string> _unanswered = [];
 
     /// <summary>Runs the command in the given container.</summary>

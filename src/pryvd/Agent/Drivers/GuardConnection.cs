@@ -36,10 +36,10 @@ internal sealed class GuardConnection : IAsyncDisposable
 
     public bool IsLost => _isLost;
 
-    /// <summary>The guard's protocol version (its <see cref="GuardFrames.Version"/>).</summary>
+    /// <summary>The protocol version of the guard process (its <see cref="GuardFrames.Version"/>).</summary>
     public uint Version { get; private set; }
 
-    /// <summary>The pryvd version of the guard's executable.</summary>
+    /// <summary>The pryvd version that the guard process runs.</summary>
     public string Release { get; private set; } = "";
 
     /// <summary>
@@ -48,7 +48,9 @@ internal sealed class GuardConnection : IAsyncDisposable
     public ChannelReader<GuardRun> Ends => _ends.Reader;
 
     /// <summary>Returns null if nothing listens on the socket.</summary>
-    /// <exception cref="DriverException">The listener is not a compatible guard.</exception>
+    /// <exception cref="DriverException">
+    /// The process that listens on the socket is not a compatible pryvd guard process.
+    /// </exception>
     public static async Task<GuardConnection?> TryOpenAsync(string path, CancellationToken ct)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -74,7 +76,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
         catch (GuardLostException)
         {
-            // The guard accepted the connection while it was exiting, so treat the guard as not running.
+            // The guard process accepted the connection while it was exiting, so treat it as not running.
             await connection.DisposeAsync();
             return null;
         }
@@ -86,7 +88,7 @@ internal sealed class GuardConnection : IAsyncDisposable
     }
 
     /// <exception cref="GuardLostException">The connection was lost; the call may have been carried out.</exception>
-    /// <exception cref="DriverException">The guard rejected the call or did not respond.</exception>
+    /// <exception cref="DriverException">The guard process rejected the call or did not respond.</exception>
     public Task<GuardReply> CallAsync(GuardRequest request, CancellationToken ct) => CallAsync(request, TimeSpan.Zero, ct);
 
     /// <param name="duration">How long the request itself may take.</param>
@@ -155,8 +157,8 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
     }
 
-    // Writes one frame. If the write is cancelled halfway, the connection is closed, because the guard would read the next
-    // message as the rest of this frame.
+    // Writes one frame. If the write is cancelled halfway, the connection is closed, because the guard process would read the
+    // next message as the rest of this frame.
     private async Task WriteAsync(byte[] frame, CancellationToken ct)
     {
         await _sending.WaitAsync(ct);
@@ -237,5 +239,5 @@ internal sealed class GuardConnection : IAsyncDisposable
     }
 }
 
-/// <summary>The guard, or the connection to it, was lost.</summary>
+/// <summary>The guard process has exited, or the connection to it was lost.</summary>
 internal sealed class GuardLostException() : Exception("The connection to the guard process was lost.");

@@ -14,7 +14,8 @@ namespace Pryvd.Agent.Drivers;
 public sealed class GuardDriver : IDriver, IAsyncDisposable
 {
     /// <summary>
-    /// How long a freeze request waits for another freeze to end. The guard ends every freeze after one minute.
+    /// How long a request to freeze an instance waits for another freeze to end. The guard process ends every freeze after at
+    /// most one minute.
     /// </summary>
     private static readonly TimeSpan HoldQueueTimeout = TimeSpan.FromSeconds(90);
 
@@ -47,8 +48,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>
-    /// The guard's pryvd version if it differs from this daemon's version, as happens after an upgrade or downgrade. Null if the
-    /// versions match or the guard's version is unknown.
+    /// The pryvd version of the guard process if it differs from this daemon's version, as happens after an upgrade or downgrade.
+    /// Null if the versions match or the guard's version is unknown.
     /// </summary>
     public string? OtherRelease => _release == GuardProcess.Release ? null : _release;
 
@@ -328,7 +329,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        // Each watcher has its own connection, so that it receives every exit.
+        // Each watcher has its own connection, so that it is notified of every process exit.
         await using var connection = await OpenAsync(ct);
         await WatchOn(connection, ct);
         await foreach (var ended in connection.Ends.ReadAllAsync(ct))
@@ -337,7 +338,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    /// <summary>Disconnects from the guard. The guard and the instances keep running.</summary>
+    /// <summary>Disconnects from the guard process. The guard and the instances keep running.</summary>
     public async ValueTask DisposeAsync()
     {
         foreach (var connection in new[] { _connection, _commands }.OfType<GuardConnection>())
@@ -349,8 +350,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>
-    /// Until 0.6: if the request uses a feature that a version 0.3 guard does not support, returns a description of the feature.
-    /// Otherwise returns null. Given such a request, a 0.3 guard would misread terminal output and run out of memory.
+    /// Describes a feature of the request that a version 0.3 guard process does not support, or returns null. Such a guard would
+    /// misread terminal output and run out of memory. This check is needed until version 0.6.
     /// </summary>
     private static string? FindUnsupportedFeature(StartRequest request)
     {
@@ -506,12 +507,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
             // The failure can be ignored. If the connection was lost, the command has already ended or will end at its timeout.
-            // Otherwise, the guard is too old to support this request.
+            // Otherwise, the guard process is too old to support this request.
         }
     }
 
-    // Several threads may connect to the guard at the same time. The lock ensures that only one of them starts a new guard
-    // process.
+    // Connects to the guard process. A lock ensures that only one of several concurrent callers starts a new guard process.
     private async Task<GuardConnection> OpenAsync(CancellationToken ct)
     {
         await _opening.WaitAsync(ct);

@@ -6,8 +6,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Starts the guard as a detached process, so that it outlives the daemon and the terminal. If systemd runs the guard as a unit,
-/// the daemon connects to that guard and never starts its own.
+/// Starts the guard process, which supervises the instances. It is detached, so that it outlives the daemon and the terminal. If
+/// systemd runs the guard as a unit, the daemon connects to that guard and never starts its own.
 /// </summary>
 /// <param name="pryvdCommand">
 /// The command line that runs pryvd: the path of the executable, and any arguments that precede the subcommand.
@@ -18,7 +18,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     private const string RuntimeVariable = "DOTNET_ROOT";
     private static readonly string[] _setsid = ["/usr/bin/setsid", "/bin/setsid"];
 
-    // .NET runtime settings that keep the guard small: one small heap, no background GC thread, no recompilation.
+    // .NET runtime settings that reduce the memory use of the guard process: one small heap, no background GC thread, no
+    // recompilation.
     private static readonly string[] _lowMemorySettings =
     [
         "DOTNET_gcConcurrent=0",
@@ -45,8 +46,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
             ? [KeyValuePair.Create(RuntimeVariable, runtime)]
             : [];
 
-    /// <summary>Starts the guard and waits until it is ready.</summary>
-    /// <exception cref="DriverException">The guard did not start.</exception>
+    /// <summary>Starts the guard process and waits until it is ready.</summary>
+    /// <exception cref="DriverException">The guard process did not start.</exception>
     public Task StartAsync(CancellationToken ct) => Task.Run(Start, ct);
 
     private void Start()
@@ -69,8 +70,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         }
     }
 
-    // setsid forks again and exits, so the guard is not a child of this process. Only the three standard file descriptors are
-    // inherited.
+    // Starts the guard process through setsid, which forks and exits, so that the guard is not a child of this process. Only the
+    // three standard file descriptors are inherited.
     private void Spawn(int outputFd)
     {
         if (_setsid.FirstOrDefault(File.Exists) is not { } setsid)

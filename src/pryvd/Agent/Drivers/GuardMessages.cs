@@ -5,10 +5,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Translates between the driver's records and the guard's messages.</summary>
+/// <summary>Translates between the process driver's records and the protocol messages of the guard process.</summary>
 internal static class GuardMessages
 {
-    /// <param name="isolation">Null unless the program belongs to an isolated clone.</param>
+    /// <param name="isolation">
+    /// The network isolation settings. Null unless the program belongs to a cloned component that is isolated from the network.
+    /// </param>
     public static GuardRequest RequestOf(StartRequest request, GuardIsolation? isolation)
     {
         var message = RequestOf(request);

@@ -5,7 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Stops a guard and all its instances when a development cluster shuts down. In a normal cluster, instances outlive the daemon.
+/// Stops a node's guard process and all its instances when a development cluster shuts down. In a normal cluster, instances
+/// outlive the daemon.
 /// </summary>
 public static class GuardShutdown
 {
@@ -14,8 +15,8 @@ public static class GuardShutdown
     private static readonly StopPolicy Stop = new("SIGTERM", 3_000);
 
     /// <summary>
-    /// Stops all processes of the node's guard, then the guard itself. Does nothing if there is no guard. Returns a warning if a
-    /// process may still be running, and otherwise null.
+    /// Stops all instance processes and then the guard process that supervises them. Does nothing if no guard is running. Returns
+    /// a warning if a process may still be running, and otherwise null.
     /// </summary>
     public static async Task<string?> RunAsync(string dataDir)
     {

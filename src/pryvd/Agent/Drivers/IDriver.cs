@@ -30,7 +30,8 @@ public interface IDriver
     Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
 
     /// <summary>
-    /// Shortens a lease. An older guard may not support this call, so check the result with <see cref="ListAsync"/>.
+    /// Shortens a process's lease. An older guard process may not support this call, so check the result with
+    /// <see cref="ListAsync"/>.
     /// </summary>
     Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
 
@@ -53,10 +54,10 @@ public interface IDriver
     Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct);
 
     /// <summary>
-    /// Freezes all processes of an instance, including its parts. The processes resume when the caller thaws them, when the
-    /// calling process exits, or when the timeout expires. Returns null if the driver is too old to support freezing.
+    /// Freezes all processes of an instance. The processes resume when the caller thaws them, when the calling process exits, or
+    /// when the timeout expires. Returns null if the driver is too old to support freezing.
     /// </summary>
-    /// <param name="instance">The instance, not one of its parts.</param>
+    /// <param name="instance">The id of the whole instance, not of one of its programs (parts).</param>
     /// <param name="maxDuration">Maximum duration, counted from when the first process is frozen.</param>
     /// <param name="ct">Cancels the freeze and resumes the processes.</param>
     Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct);

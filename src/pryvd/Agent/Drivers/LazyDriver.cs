@@ -3,8 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Defers using the driver until it is needed, so that a node without components does not start a guard.</summary>
-/// <param name="folder">The guard's folder, which exists only if the driver has been used on this node before.</param>
+/// <summary>
+/// Defers using the process driver until it is needed, so that a node without components does not start a guard process.
+/// </summary>
+/// <param name="folder">The folder of the guard process. It exists only if the driver has been used on this node before.</param>
 internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
 {
     private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -7,7 +7,7 @@ public sealed record StartRequest
 {
     public required InstanceId Instance { get; init; }
 
-    /// <summary>The generation of the assignment.</summary>
+    /// <summary>The generation number of the assignment that placed the instance on this node.</summary>
     public required long Generation { get; init; }
 
     /// <summary>Sequence number of this process start on the node, higher than all earlier numbers.</summary>
@@ -46,7 +46,10 @@ public sealed record StartRequest
     /// <summary>Ports that the cluster assigned automatically. No other process may be listening on them.</summary>
     public IReadOnlyList<int> AutoPorts { get; init; } = [];
 
-    /// <summary>For an isolated clone: the ports of the node that the driver forwards to the program.</summary>
+    /// <summary>
+    /// The node ports that the driver forwards to the program. Used only for a cloned component that is isolated from the
+    /// network.
+    /// </summary>
     public IReadOnlyList<PublishedPort> ForwardedPorts { get; init; } = [];
 
     public required StopPolicy Stop { get; init; }
@@ -65,7 +68,7 @@ public sealed record StartRequest
 }
 
 /// <summary>The container-specific part of a start request.</summary>
-/// <param name="Version">Folder of the version on this node.</param>
+/// <param name="Version">The folder in which the component version is unpacked on this node.</param>
 /// <param name="Home">The instance's data folder.</param>
 /// <param name="Data">The paths in the container whose contents are stored in the instance's data folder.</param>
 /// <param name="Files">Folder of the rendered files, mounted at the same path in the container. Null if there are none.</param>
@@ -76,7 +79,7 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// </summary>
     public string PartFolder { get; init; } = "";
 
-    /// <summary>Names of the folders that parts can share, keyed by container path.</summary>
+    /// <summary>Names of the folders that an instance's containers can share, keyed by the path in the container.</summary>
     public IReadOnlyDictionary<string, string> Folders { get; init; } = new Dictionary<string, string>();
 
     /// <summary>Rendered files that are mounted at their own paths in the container.</summary>
@@ -120,11 +123,15 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
 /// <param name="Target">Path in the container.</param>
 public sealed record ContainerMount(string Source, string Target, bool IsReadOnly = false);
 
-/// <summary>The network of a container that is a part of an instance.</summary>
-/// <param name="Mode">Empty for the network that the parts share, <see cref="PartNetwork.None"/>, or the name of the part whose
-/// network is used.</param>
-/// <param name="Containers">Parts that have an address in the shared network, in a stable order.</param>
-/// <param name="HostParts">Parts that use the node's network.</param>
+/// <summary>The network settings of one container in an instance that consists of several programs (parts).</summary>
+/// <param name="Mode">
+/// Selects the container's network. Empty selects the instance's shared network, and <see cref="PartNetwork.None"/> selects no
+/// network. Any other value names the container (part) whose network is used.
+/// </param>
+/// <param name="Containers">
+/// The names of the containers that have an address in the instance's shared network, in a stable order.
+/// </param>
+/// <param name="HostParts">The names of the instance's programs (parts) that use the node's network.</param>
 /// <param name="Ports">Ports published on the node.</param>
 public sealed record ContainerNetwork(
     string Mode,
@@ -134,15 +141,17 @@ public sealed record ContainerNetwork(
 )
 {
     /// <summary>
-    /// The address at which containers reach parts that run on the host. If empty, the node's address in the shared container
-    /// network is used.
+    /// The address at which containers reach programs that run directly on the host. If empty, the node's address in the shared
+    /// container network is used.
     /// </summary>
     public string Node { get; init; } = "";
 
-    /// <summary>Maps aliases to part names.</summary>
+    /// <summary>Maps each network alias to the name of the program (part) that it refers to.</summary>
     public IReadOnlyDictionary<string, string> Names { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Fixed IP addresses by part name. The addresses must lie within <see cref="Range"/>.</summary>
+    /// <summary>
+    /// Fixed IP addresses, keyed by the name of the program (part). The addresses must lie within <see cref="Range"/>.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Addresses { get; init; } = new Dictionary<string, string>();
 
     public string Range { get; init; } = "";

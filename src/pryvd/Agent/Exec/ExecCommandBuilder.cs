@@ -18,7 +18,7 @@ internal static class ExecCommandBuilder
     private const string TerminalType = "TERM";
     private static readonly string[] Shell = ["sh", "-c", "if command -v bash >/dev/null 2>&1; then exec bash; else exec sh; fi"];
 
-    /// <summary>Returns the assignment of the instance or part.</summary>
+    /// <summary>Returns the assignment of an instance, or of one of its programs (parts).</summary>
     /// <exception cref="Grpc.Core.RpcException">The instance is not on this node.</exception>
     public static Assignment FindAssignment(AgentContext context, InstanceId instance) =>
         context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent) is { } parent

@@ -16,7 +16,7 @@ namespace Pryvd.Agent.Exec;
 /// <param name="to">The stream to the client.</param>
 internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOutput> to) : IDisposable
 {
-    /// <summary>Time for the program to clean up after SIGHUP.</summary>
+    /// <summary>How long the exec session's program may take to clean up after SIGHUP.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -53,11 +53,13 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private int _chunkCount;
     private int _sending;
 
-    /// <summary>Runs the program, and returns after its exit status was sent to the client.</summary>
+    /// <summary>Runs the operator's command, and returns after its exit status was sent to the client.</summary>
     /// <param name="size">Terminal size, or null to use pipes.</param>
     /// <param name="from">The stream from the client.</param>
     /// <param name="disconnected">Signals that the client has disconnected.</param>
-    /// <exception cref="DriverException">The program could not be started, or the driver lost track of it.</exception>
+    /// <exception cref="DriverException">
+    /// The operator's command could not be started, or the process driver lost track of it.
+    /// </exception>
     /// <exception cref="IOException">No terminal could be allocated.</exception>
     public async Task RunAsync(
         CommandRequest command,
@@ -102,7 +104,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         }
     }
 
-    /// <summary>Sends SIGHUP to the program, and kills the program after the grace period.</summary>
+    /// <summary>Sends SIGHUP to the exec session's process, and kills the process after the grace period.</summary>
     /// <param name="reason">Shown to the client. Empty if the client has disconnected.</param>
     public void HangUp(string reason)
     {
@@ -159,7 +161,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private static string PathOf(AnonymousPipeServerStream pipe) =>
         $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}";
 
-    /// <summary>Forwards the client's input until the program has exited.</summary>
+    /// <summary>Forwards the client's input until the exec session's process has exited.</summary>
     private async Task FeedAsync(IAsyncStreamReader<ProgramInput> from)
     {
         try
@@ -259,8 +261,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
             await Task.WhenAny(outputPump, Task.Delay(DrainIdleTimeout));
         }
 
-        // The time limits exist only for leftover processes. Without any, the output is finite, and a busy daemon must not cut it
-        // short.
+        // The time limits are needed only if a leftover child process still has the pipes open. Otherwise the output is finite
+        // and is read completely, even if the daemon is slow.
         if (_terminal is null && !HasWriter(_output) && !HasWriter(_errors))
         {
             await outputPump.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -35,7 +35,7 @@ internal sealed class ExecSessions
     public Task CloseShellAsync(InstanceId instance) =>
         _shells.TryGetValue(instance, out var shell) ? shell.CloseAsync() : Task.CompletedTask;
 
-    /// <exception cref="RpcException">The program could not be started.</exception>
+    /// <exception cref="RpcException">The operator's command could not be started.</exception>
     public async Task RunAsync(
         AgentContext context,
         ProgramOrder request,

@@ -23,7 +23,7 @@ internal sealed class PseudoTerminal : IDisposable
 
     private PseudoTerminal(int master, string path) => (_master, Path) = (master, path);
 
-    /// <summary>Path of the program's side of the terminal.</summary>
+    /// <summary>Path of the slave side of the pseudo-terminal, which the child process opens.</summary>
     public string Path { get; }
 
     /// <exception cref="IOException">No pseudo-terminal is available.</exception>

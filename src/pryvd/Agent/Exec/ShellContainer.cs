@@ -13,7 +13,10 @@ namespace Pryvd.Agent.Exec;
 /// but runs only an idle shell and publishes no ports. The daemon keeps renewing a lease for the container. If the daemon exits,
 /// the lease expires and the guard process removes the container.
 /// </summary>
-/// <param name="assignment">The assignment of the part, or of the instance if it has no parts.</param>
+/// <param name="assignment">
+/// The assignment of the program (part) whose image and data are used. For an instance with a single program, this is the
+/// instance's assignment.
+/// </param>
 internal sealed class ShellContainer(AgentContext context, Assignment assignment) : IAsyncDisposable
 {
     private const string Name = "pryvd-shell";
@@ -123,8 +126,8 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
     }
 
     /// <summary>
-    /// Returns the network settings for the temporary container. A part that normally shares another part's network gets its own
-    /// address here, because the other part is stopped.
+    /// Returns the network settings for the temporary container. A container that normally uses another container's network gets
+    /// its own address here, because the other container is stopped.
     /// </summary>
     private static ContainerNetwork? NetworkOf(ContainerNetwork? network) =>
         network is null or { Mode: PartNetwork.None }

@@ -12,7 +12,8 @@ using Pryvd.Specs;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Loads one instance's configuration and records its inputs, so that it is loaded again only when one of them changes.
+/// Loads one instance's configuration and records which inputs were used. The configuration is loaded again only when one of
+/// these inputs changes.
 /// </summary>
 internal sealed class ConfigurationLoader(Assignment assignment, TemplateData data, SecretCache secrets)
 {
@@ -40,8 +41,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
 
     /// <summary>
-    /// Returns the names of the decrypted secrets, keyed by JSON value. Includes secrets used only in files, because the
-    /// instance's programs may print them.
+    /// Returns the names of the decrypted secrets, keyed by their JSON values, for redacting messages. Secrets that are used only
+    /// in configuration files are included, because the instance's programs may print them too.
     /// </summary>
     public IReadOnlyDictionary<string, string> OpenSecrets()
     {
@@ -181,8 +182,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
             names.Add(("nodes", (_nodes = data.Nodes).Value));
         }
 
-        // Routes are not available to a template whose changes restart the instance, because the restart itself changes the
-        // routes.
+        // A template cannot read the routing table if a change to its file restarts the instance. The restart would change the
+        // routes, which would cause another restart.
         if (file.OnChange != FileChange.Restart && file.Template.Contains("routes", StringComparison.Ordinal))
         {
             names.Add(("routes", (_routes = data.Routes).Value));

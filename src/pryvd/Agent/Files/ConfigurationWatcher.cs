@@ -54,7 +54,9 @@ internal sealed class ConfigurationWatcher(
 
     public void Unwatch(InstanceId instance) => _assignments.TryRemove(instance, out _);
 
-    /// <summary>Deletes the files of previous versions once the instance has started with its current files.</summary>
+    /// <summary>
+    /// Deletes the configuration files of previous versions once the instance has started with its current files.
+    /// </summary>
     public void Started(InstanceId instance)
     {
         if (_assignments.TryGetValue(instance, out var assignment))

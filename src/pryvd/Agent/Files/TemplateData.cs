@@ -9,7 +9,7 @@ namespace Pryvd.Agent.Files;
 /// The data that templates can read, for one snapshot of the cluster state. Each list is built lazily and shared by all instances
 /// on this node.
 /// </summary>
-/// <param name="previous">The data for the previous snapshot, or null if there is none.</param>
+/// <param name="previous">The template data for the previous cluster state, or null if there is none.</param>
 internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateData? previous)
 {
     private readonly string _group = state.Nodes.Find(self.Node)?.Group ?? "";

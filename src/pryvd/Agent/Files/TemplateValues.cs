@@ -15,9 +15,9 @@ internal static class TemplateValues
         Record([.. StableFields(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
 
     /// <summary>
-    /// Converts instances to a template value, omitting the fields that change when an instance restarts. Some files restart
-    /// their instance whenever they change. If such a file contained these fields, each restart would change the file and cause
-    /// another restart.
+    /// Converts instances to a template value, omitting the fields that change when an instance restarts. Some configuration
+    /// files trigger a restart whenever they change. If such a file contained these fields, each restart would cause another
+    /// restart.
     /// </summary>
     public static FluidValue StableFields(TemplateList<TemplateInstance> instances) =>
         ArrayValue.Create([.. instances.Items.Select(instance => Record([.. StableFields(instance)]))]);

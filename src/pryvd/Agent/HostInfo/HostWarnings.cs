@@ -100,7 +100,10 @@ internal static class HostWarnings
                 Detail = Age.Format((long)offset.Duration().TotalMilliseconds),
             };
 
-    /// <summary>Whether the task that failed no longer runs on this node, and therefore cannot report a success.</summary>
+    /// <summary>
+    /// Whether a warning is about a failed task that no longer runs on this node. Such a task can never succeed and clear its
+    /// warning.
+    /// </summary>
     private static bool IsObsolete(ClusterState state, NodeId self, NodeWarning warning)
     {
         var assignment = InstanceId.TryParse(warning.Subject, out var instance) ? state.Running.Assignments.Find(instance) : null;
@@ -113,7 +116,8 @@ internal static class HostWarnings
     }
 
     /// <summary>
-    /// Keeps the recorded warning if only the numbers in the error have changed, because each change is written to the log.
+    /// Updates a warning with the latest error. Keeps the recorded warning if only numbers in the error text have changed,
+    /// because each change is written to the log.
     /// </summary>
     private static NodeWarning WithError(ClusterSession session, NodeWarningKind kind, InstanceId instance, string error)
     {

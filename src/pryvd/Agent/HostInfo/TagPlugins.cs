@@ -5,8 +5,9 @@ using Pryvd.Agent.Drivers;
 namespace Pryvd.Agent.HostInfo;
 
 /// <summary>
-/// Runs the tag plugins, which are the executables in one folder. Each prints <c>key=value</c> lines, which become tags of this
-/// node. The key <c>score</c>, 0 to 100, lowers the node's placement score. If a plugin fails, its last result stays in effect.
+/// Runs the tag plugins, which are the executables in one folder. Each plugin prints <c>key=value</c> lines, which become tags of
+/// this node. The special key <c>score</c> takes a value from 0 to 100 and can lower the node's placement score. If a plugin
+/// fails, its last result stays in effect.
 /// </summary>
 /// <param name="folder">The folder and its contents must belong to the daemon's user and must not be writable by others.</param>
 /// <param name="warn">Called once for each distinct error.</param>

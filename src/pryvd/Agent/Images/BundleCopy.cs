@@ -10,7 +10,7 @@ namespace Pryvd.Agent.Images;
 /// applied, so files that the container created are preserved.
 /// </summary>
 /// <param name="homePath">The folder's path within the instance's data folder, with a leading slash.</param>
-/// <param name="account">The container's user, or null for root.</param>
+/// <param name="account">The Unix account that the container runs as, or null for root.</param>
 internal sealed class BundleCopy(string home, string homePath, UserAccount? account)
 {
     /// <summary>

@@ -13,7 +13,7 @@ namespace Pryvd.Agent.Images;
 internal sealed class ContainerFolders(ContainerRequest container, ImageInfo image)
 {
     /// <summary>
-    /// Separates the two folder paths that are recorded for each mount: the path that the component file implies, and the path
+    /// Separates the two folder paths that are recorded for each mount: the path derived from the component file, and the path
     /// that was actually used.
     /// </summary>
     private const char Separator = '\n';
@@ -128,7 +128,7 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
 
     /// <summary>
     /// Returns the folder for a volume that the image declares but the component file does not mention. Normally the volume gets
-    /// a folder that only this part uses. If that folder does not exist yet, the volume reuses the data that was previously
+    /// a folder that only this container uses. If that folder does not exist yet, the volume reuses the data that was previously
     /// mounted at the same container path, as in Docker Compose.
     /// </summary>
     private string LocateImageVolume(string target, string own, string? lastUsed)
@@ -144,7 +144,7 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     /// <summary>
     /// Returns the location of a named data folder, and migrates its files from the layout of version 0.4. Version 0.4 did not
     /// mount a named folder that was nested inside another data path, so the container wrote those files into the outer folder.
-    /// The files are moved only if no other part shares the outer folder, because another part might be using them.
+    /// The files are not moved if another container shares the outer folder, because it might be using them.
     /// </summary>
     private string LocateNamed(string target, string own, bool mayHaveLegacyData)
     {

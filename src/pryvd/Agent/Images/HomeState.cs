@@ -12,7 +12,7 @@ internal static partial class HomeState
 {
     public const string Folder = ".pryvd-files";
 
-    /// <summary>Returns the path of a table.</summary>
+    /// <summary>Returns the path of the file that stores a metadata table.</summary>
     /// <param name="name">The table's name. It may be any text, such as a path in the instance's data folder.</param>
     public static string PathOf(string home, string kind, string name)
     {
@@ -20,7 +20,7 @@ internal static partial class HomeState
         return $"{home}/{Folder}/.{kind}/{Convert.ToHexStringLower(hash)[..32]}";
     }
 
-    /// <summary>Returns null if the table does not exist or is damaged.</summary>
+    /// <summary>Reads a metadata table from a file. Returns null if the file does not exist or is damaged.</summary>
     public static Dictionary<string, string>? Read(string path)
     {
         try

@@ -20,7 +20,7 @@ internal static class ImageData
     /// <summary>Extracts the contents of the target folders from the image.</summary>
     /// <param name="archive">The image, as written by 'docker save'.</param>
     /// <param name="targets">Paths of the folders in the container.</param>
-    /// <param name="version">Folder of the version.</param>
+    /// <param name="version">The folder in which the component version is unpacked.</param>
     /// <returns>
     /// The path of each target folder in the image after resolving symbolic links. Container engines follow these links when they
     /// mount a folder.
@@ -57,7 +57,7 @@ internal static class ImageData
     }
 
     /// <summary>Creates a subfolder in an instance's data folder and populates it from the image.</summary>
-    /// <param name="version">Folder of the version.</param>
+    /// <param name="version">The folder in which the component version is unpacked.</param>
     /// <param name="target">Path of the folder in the image.</param>
     /// <param name="folder">Path on this machine. The folder appears at this path only when it is complete.</param>
     /// <exception cref="IOException">The folder could not be written.</exception>

@@ -38,7 +38,7 @@ internal sealed class NodeImages(string? enginePath)
         };
 
     /// <summary>Whether the version's image still exists in the engine. An operator may have removed the image.</summary>
-    /// <param name="version">Folder of the version.</param>
+    /// <param name="version">The folder in which the component version is unpacked.</param>
     /// <exception cref="ArtifactException">The engine could not be queried.</exception>
     public bool Has(string version)
     {
@@ -184,8 +184,8 @@ internal sealed class NodeImages(string? enginePath)
 
         if (container.Folders.ContainsKey(target))
         {
-            // Sets the owner of a shared folder only when the folder is created, as container engines do. Other parts may write
-            // to the folder as different Unix users.
+            // Sets the owner of a shared folder only when the folder is created, as container engines do. Other containers may
+            // write to the folder as different Unix users.
             if (isNew)
             {
                 image.Account?.Chown(folder, recursive: true);
@@ -213,9 +213,9 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Copies the image's initial files into a new data folder. The files normally come from the version folder, where they were
-    /// extracted in advance. Parts and versions with the same image share one version folder, which holds only the paths that the
-    /// first of them needed. Any other path is read from the image itself.
+    /// Copies the image's initial files into a new data folder. The files were normally extracted in advance into the component
+    /// version's folder. That folder is shared by all containers and versions with the same image, and holds only the paths that
+    /// the first container needed. Any other path is read from the image itself.
     /// </summary>
     private static void Fill(ContainerRequest container, string target, ImageInfo image, string folder)
     {
@@ -240,7 +240,7 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    /// <summary>Creates the parent folder if no part has created it yet.</summary>
+    /// <summary>Creates the parent folder if no other container of the instance has created it yet.</summary>
     private static void EnsureParent(string homePath, ImageInfo image)
     {
         var parent = Path.GetDirectoryName(homePath)!;

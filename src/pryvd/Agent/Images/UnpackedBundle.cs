@@ -16,7 +16,7 @@ internal static class UnpackedBundle
     /// Unpacks a bundle of files and makes the container's user their owner. Symbolic links in the bundle may point anywhere,
     /// because they are resolved inside the container. No file is written through a link.
     /// </summary>
-    /// <param name="version">Folder of the version, into which the image has been installed.</param>
+    /// <param name="version">The folder of the component version, into which the image has already been installed.</param>
     /// <exception cref="ArtifactException">The archive is damaged, or the disk is full.</exception>
     public static void Unpack(string archive, string sha256, string version)
     {

@@ -85,8 +85,9 @@ internal sealed class LogFiles(string folder)
             != LogFolder.CurrentName;
 
     /// <summary>
-    /// Finds where the last N lines of the log start. Returns the rotation number of the file before the one that contains the
-    /// first of these lines, and the byte offset of that line. Returns (0, 0) if the log has fewer lines.
+    /// Finds where the last N lines of the log start. The first result is the rotation number of the preceding log file, so the
+    /// lines start in the next file. The second result is the byte offset in that next file. Returns (0, 0) if the log has fewer
+    /// lines.
     /// </summary>
     public (long After, long Offset) StartOf(int lines)
     {

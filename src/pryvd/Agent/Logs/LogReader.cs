@@ -92,7 +92,10 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             },
         };
 
-    /// <summary>Parses a line. A line that is not in the guard's format is returned unchanged, without time and stream.</summary>
+    /// <summary>
+    /// Parses a log line. A line that is not in the format written by the guard process is returned unchanged, without time and
+    /// stream.
+    /// </summary>
     internal static LogLine LineOf(ReadOnlySpan<byte> text)
     {
         var timeEnd = text.IndexOf((byte)' ');

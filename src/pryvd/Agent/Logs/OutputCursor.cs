@@ -8,7 +8,7 @@ namespace Pryvd.Agent.Logs;
 /// </summary>
 internal sealed class OutputCursor : IDisposable
 {
-    /// <summary>Large enough for the longest line that the guard writes, including its prefix.</summary>
+    /// <summary>Large enough for the longest log line that the guard process writes, including its prefix.</summary>
     public const int MinBufferBytes = LineSplitter.MaxLineBytes + 256;
 
     private readonly LogFiles _files;
@@ -48,7 +48,7 @@ internal sealed class OutputCursor : IDisposable
             var completeBytes = buffer.AsSpan(0, length).LastIndexOf((byte)'\n') + 1;
 
             // A full buffer without a newline is treated as one line. This happens only if the file was modified externally,
-            // because the guard never writes lines this long.
+            // because the guard process never writes lines this long.
             completeBytes = completeBytes == 0 && length == buffer.Length ? length : completeBytes;
             if (completeBytes > 0)
             {

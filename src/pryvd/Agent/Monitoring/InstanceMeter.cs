@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Monitoring;
 
-/// <summary>Measures the resource usage of each instance on this node, summed over its parts.</summary>
+/// <summary>Measures the resource usage of each instance on this node, summed over all its programs.</summary>
 internal sealed class InstanceMeter(ProcFile files)
 {
     private readonly ControlGroups _groups = new(files);
@@ -11,7 +11,9 @@ internal sealed class InstanceMeter(ProcFile files)
     private readonly NetworkMeter _networks = new(files);
 
     /// <summary>Returns the metric samples for the given processes.</summary>
-    /// <param name="isProcess">Whether an instance is a child process of the guard, rather than a container or unit.</param>
+    /// <param name="isProcess">
+    /// Whether an instance runs as a child of the guard process, rather than as a container or systemd unit.
+    /// </param>
     public IEnumerable<MetricSample> Read(IReadOnlyList<DriverInstance> runs, Func<InstanceId, bool> isProcess, Rates rates)
     {
         _networks.StartRound();

@@ -7,17 +7,17 @@ namespace Pryvd.Agent.Monitoring;
 /// </summary>
 internal sealed class MetricRingBuffer
 {
-    /// <summary>Number of ten-second steps in an hour.</summary>
+    /// <summary>Number of ten-second sampling intervals in an hour.</summary>
     public const int StepsOfHour = 360;
 
-    /// <summary>Number of five-minute steps in a day.</summary>
+    /// <summary>Number of five-minute sampling intervals in a day.</summary>
     public const int StepsOfDay = 288;
 
     public const int Bytes = (StepsOfHour + StepsOfDay) * sizeof(ushort);
 
     public const int ShortStepsPerLongStep = 30;
 
-    /// <summary>The value returned for a step without a sample.</summary>
+    /// <summary>The value returned for a time interval without a sample.</summary>
     public const float Unknown = -1;
 
     private const ushort NoValue = ushort.MaxValue;

@@ -26,7 +26,8 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// For each container that is being started: the time of the request, and the id of the container that it replaces.
+    /// For each container that is being started, stores the time of the start request and the id of the container that it
+    /// replaces.
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, (long At, string? Replaced)> _starting = new();
 

@@ -14,7 +14,8 @@ internal sealed class Firewall(NetworkTools tools)
     private const int SocketsPerCommand = 100;
 
     /// <summary>
-    /// Limits how often an nftables chain is listed. A value of 100 means that listing may use at most 1/100 of the elapsed time.
+    /// Limits how often the nftables rules are listed. After each listing, the next one is postponed by this many times the
+    /// listing's duration.
     /// </summary>
     private const int ListingBudget = 100;
 
@@ -42,7 +43,9 @@ internal sealed class Firewall(NetworkTools tools)
         }
     }
 
-    /// <summary>Loads the whole nftables table, or only the changes if an earlier plan is already loaded.</summary>
+    /// <summary>
+    /// Loads the whole nftables table, or only the changes if an earlier version of the table is already loaded.
+    /// </summary>
     public async Task LoadAsync(NetworkPlan? current, NetworkPlan plan, CancellationToken cancel)
     {
         var script = current is null ? Ruleset.Full(plan) : Ruleset.Difference(current, plan);
@@ -53,14 +56,16 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Whether the nftables table still contains its rules. Listing a chain takes a second in the largest clusters, because nft
-    /// reads all elements. Between listings, this method checks only that the table exists.
+    /// Whether the nftables table still contains its rules. A full check lists a chain, which takes a second in the largest
+    /// clusters because nft reads all set elements. Full checks are therefore rate-limited, and other calls check only that the
+    /// table exists.
     /// </summary>
     public async Task<bool> IsIntactAsync(CancellationToken cancel)
     {
         if (Stopwatch.GetElapsedTime(_lastListing.At) < _lastListing.Duration * ListingBudget)
         {
-            // Every list command reads all elements, even 'list tables'. A dry run of a change does not.
+            // Test for the table with a dry run of a change. This is cheaper than any nft list command, because even 'list
+            // tables' reads all set elements.
             var trial = $"add element {Ruleset.Table} {Ruleset.Restricted} {{ 0.0.0.0 }}";
             return (await tools.TryAsync(["nft", "--check", trial], cancel)).Error is null;
         }
@@ -76,14 +81,15 @@ internal sealed class Firewall(NetworkTools tools)
         await tools.RunAsync(["nft", "-f", "-"], cancel, Ruleset.Removal);
         if (range.Length > 0 && NetworkTools.Find("iptables") is not null)
         {
-            // The command fails if docker is not installed, and there is nothing to remove then.
+            // A failure is ignored. The command fails if Docker is not installed, and then there is no rule to remove.
             _ = await tools.TryAsync(DockerRule("-D", range), cancel);
         }
     }
 
     /// <summary>
-    /// Lets traffic from the private network reach container ports that Docker does not publish. Docker's drop rules override
-    /// pryvd's own table, so one rule is added to the chain that Docker provides for other programs.
+    /// Lets traffic from the private network reach container ports that Docker does not publish. Docker's firewall rules would
+    /// drop this traffic even though pryvd's own rules accept it. This method therefore adds one rule to the chain that Docker
+    /// provides for other programs.
     /// </summary>
     public async Task PassDockerAsync(string range, CancellationToken cancel)
     {
@@ -98,9 +104,9 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Resets connections to targets that no longer exist. The client's socket is closed directly, because a client that is
-    /// waiting for a reply sends no packet that could be rejected. A client that is still connecting is skipped, because its next
-    /// attempt reaches a new target.
+    /// Resets connections to service targets that no longer exist. The client's socket is closed directly. A firewall rule would
+    /// not be enough, because a client that is waiting for a reply sends no packet that the rule could reject. A client that is
+    /// still connecting is skipped, because its next attempt reaches a new target.
     /// </summary>
     /// <param name="pids">The pid of one process in each container with its own network, by container address.</param>
     public async Task ResetAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
@@ -109,7 +115,7 @@ internal sealed class Firewall(NetworkTools tools)
         await CloseClientsAsync(stale, pids, cancel);
         foreach (var (service, target) in stale.Select(flow => (flow.Service, flow.Target)).Distinct())
         {
-            // The command fails if the entries are gone already.
+            // The command fails if the connection tracking entries no longer exist, which is harmless.
             _ = await tools.TryAsync(
                 [
                     .. (string[])["conntrack", "-D", "-p", service.Protocol, "-d", $"{service.Address}"],
@@ -163,7 +169,7 @@ internal sealed class Firewall(NetworkTools tools)
     {
         foreach (var chunk in filters.Chunk(SocketsPerCommand))
         {
-            // The command fails if the container has just exited, which has closed its sockets.
+            // A failure is ignored. The command fails if the container has just exited, and then its sockets are already closed.
             _ = await tools.TryAsync([.. prefix, "ss", "-K", "-tn", string.Join(" or ", chunk)], cancel);
         }
     }

@@ -10,7 +10,7 @@ namespace Pryvd.Agent.Networking;
 /// <summary>Monitors the WireGuard tunnels to the other nodes, and diagnoses tunnels that do not work.</summary>
 internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock)
 {
-    /// <summary>Maximum number of peers probed in one pass. In a larger cluster, the peers are probed in rotation.</summary>
+    /// <summary>Maximum number of peers that are probed at one time. In a larger cluster, the peers take turns.</summary>
     private const int MaxPeers = 100;
 
     private const int FailuresForAlert = 3;
@@ -35,8 +35,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         _failures.Where(item => item.Value >= FailuresForAlert).Select(item => item.Key).Take(MaxReportedPeers);
 
     /// <summary>
-    /// Returns the nodes that have instances but neither report to the leader nor answer network probes. If only a node's daemon
-    /// is stopped, the node still answers probes, and connections to its instances stay open.
+    /// Returns the nodes that have instances but neither report to the leader nor answer network probes. A node whose daemon is
+    /// merely stopped still answers probes. It is not returned, so connections to its instances stay open.
     /// </summary>
     public async Task<HashSet<NodeId>> FindDownAsync(ClusterState state, CancellationToken cancel)
     {
@@ -107,7 +107,7 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
 
     private static async Task<NetworkLink> MeasureAsync(ClusterState state, Node node, CancellationToken cancel)
     {
-        // The first probe may have to wait for a handshake, so the second one is the measurement.
+        // Sends two probes and measures only the second, because the first probe may have to wait for a WireGuard handshake.
         var first = await RoundTripAsync(state, node, cancel);
         var roundTrip = first is null ? null : await RoundTripAsync(state, node, cancel) ?? first;
         var link = new NetworkLink
@@ -128,8 +128,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     }
 
     /// <summary>
-    /// Whether packets as large as the tunnel's MTU reach the node. A missing reply counts as a loss only if a small datagram is
-    /// answered, because some nodes answer no datagrams at all.
+    /// Whether packets as large as the tunnel's MTU reach the node. Some nodes answer no datagrams at all. An unanswered large
+    /// packet therefore counts as lost only if the node answers a small one.
     /// </summary>
     private static async Task<bool> FitsAsync(ClusterState state, Node node, CancellationToken cancel)
     {

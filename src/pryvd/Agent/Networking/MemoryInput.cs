@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Agent.Networking;
 
-/// <summary>An in-memory file that supplies the standard input of a command run by the guard.</summary>
+/// <summary>An in-memory file that supplies the standard input of a command run by the guard process.</summary>
 internal sealed partial class MemoryInput(SafeFileHandle file) : IDisposable
 {
     private const uint CloseOnExec = 1;

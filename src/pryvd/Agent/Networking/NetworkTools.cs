@@ -10,7 +10,8 @@ namespace Pryvd.Agent.Networking;
 internal sealed class NetworkException(string message) : Exception(message);
 
 /// <summary>
-/// Runs network tools such as ip, wg and nft. The guard starts them, because the daemon lacks network administration privileges.
+/// Runs network tools such as ip, wg and nft. The guard process starts them, because the daemon lacks network administration
+/// privileges.
 /// </summary>
 /// <param name="folder">A folder that only root can enter.</param>
 internal sealed class NetworkTools(IDriver driver, string folder)

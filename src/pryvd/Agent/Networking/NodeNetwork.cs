@@ -64,7 +64,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private volatile string _hostsError = "";
     private (ClusterState State, DateTime HostsWritten)? _named;
 
-    /// <summary>Completed while the network is set up.</summary>
+    /// <summary>This task is in the completed state whenever the private network is set up.</summary>
     private TaskCompletionSource _on = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The firewall protects the ports of all assignments up to this Raft log index.</summary>
@@ -109,7 +109,7 @@ internal sealed partial class NodeNetwork : IDisposable
     /// <summary>
     /// Removes the private network's entire configuration from the machine, including the node's WireGuard key.
     /// </summary>
-    /// <exception cref="NetworkException">A program failed.</exception>
+    /// <exception cref="NetworkException">A network tool such as ip or nft failed.</exception>
     public static async Task RemoveAsync(NetworkTools tools, CancellationToken cancel)
     {
         if (!Directory.Exists(tools.Folder))
@@ -191,7 +191,7 @@ internal sealed partial class NodeNetwork : IDisposable
         return _containers.AddNames(request, view.State);
     }
 
-    /// <summary>Measures this node's connections.</summary>
+    /// <summary>Measures this node's tunnel connections to the other nodes.</summary>
     public async Task<NetworkNode> MeasureAsync(CancellationToken cancel)
     {
         var state = State;
@@ -220,7 +220,7 @@ internal sealed partial class NodeNetwork : IDisposable
         }
         catch (Exception end) when (end is OperationCanceledException or StoreException && stop.IsCancellationRequested)
         {
-            // The session has ended.
+            // This node's cluster session has ended.
         }
     }
 
@@ -235,8 +235,8 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Waits briefly for the latest cluster state. After a daemon restart, the nftables table in the kernel may be newer than the
-    /// locally stored state.
+    /// Waits briefly for the latest cluster state. After a daemon restart, the locally stored state may be older than the
+    /// nftables rules that are already loaded, and must not overwrite them.
     /// </summary>
     private async Task CatchUpAsync(Task ended)
     {
@@ -391,7 +391,8 @@ internal sealed partial class NodeNetwork : IDisposable
 
         if (_plan is { } plan)
         {
-            // Resets open connections first. Without the nftables table, their packets would go to the default gateway.
+            // Resets open connections before removing the nftables table. Without the table, their packets would be sent to the
+            // default gateway.
             await _firewall.ResetAsync(plan with { Services = new Dictionary<Service, Targets>() }, _containers.Pids, cancel);
         }
 
@@ -400,8 +401,8 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Checks that the nftables table and the interfaces still exist. If another program has removed them, forgets the applied
-    /// plan so that it is applied again.
+    /// Checks that the nftables table and the interfaces still exist. If another program has removed them, marks the network
+    /// configuration as not applied, so that it is applied again.
     /// </summary>
     private async Task VerifyAsync(CancellationToken cancel)
     {

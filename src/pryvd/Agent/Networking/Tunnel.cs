@@ -218,8 +218,8 @@ internal sealed class Tunnel(NetworkTools tools)
         var program = NetworkTools.Find(UserspaceProgram)
             ?? throw new NetworkException($"the kernel has no WireGuard ({error}); install the package {UserspaceProgram}");
 
-        // Starts the program detached, because it must outlive this command and the guard process. setsid creates a new Unix
-        // session. env -i removes the environment variable by which the guard would recognize the program as part of this
+        // Starts wireguard-go detached, because it must outlive this command and the guard process. setsid creates a new Unix
+        // session. env -i removes the environment variable by which the guard would recognize wireguard-go as part of this
         // command.
         await tools.RunAsync(["setsid", "--wait", "env", "-i", program, Ruleset.Tunnel], cancel);
     }

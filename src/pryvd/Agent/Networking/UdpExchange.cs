@@ -13,8 +13,8 @@ internal static class UdpExchange
     private const int MaxRounds = 60;
 
     /// <summary>
-    /// Number of extra times that a node sends its datagrams after finishing, so that its peers learn that their datagrams
-    /// arrived.
+    /// Number of extra times that a node sends its datagrams after its own test has finished. These datagrams tell the peers that
+    /// the node has received theirs.
     /// </summary>
     private const int FinalRounds = 3;
 

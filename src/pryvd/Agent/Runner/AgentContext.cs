@@ -18,7 +18,7 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The dependencies that the agent needs to carry out the effects of its core.</summary>
+/// <summary>The dependencies that the agent needs to carry out the actions that its state machine requests.</summary>
 internal sealed record AgentContext
 {
     /// <summary>Returns the node's current description. This is a function because the node's address may change.</summary>
@@ -51,7 +51,7 @@ internal sealed record AgentContext
 
     public required InstanceCounts Counts { get; init; }
 
-    /// <summary>Serializes the hooks that run for each user.</summary>
+    /// <summary>Ensures that only one hook at a time runs for each application user.</summary>
     public UserLocks UserLocks { get; } = new();
 
     public required HookRunner Hooks { get; init; }
@@ -70,7 +70,7 @@ internal sealed record AgentContext
     public required Action<IReadOnlyList<ReturnedProject>> ReportReturnedProjects { get; init; }
 
     /// <summary>
-    /// Data that remains on this node after its instance was restarted elsewhere without it. Reported as
+    /// Data folders that remain on this node after their instance was restarted on another node without this data. Reported as
     /// <see cref="NodeWarningKind.DataLeftBehind"/>.
     /// </summary>
     public OrphanedDataList OrphanedData { get; } = new();
@@ -85,7 +85,7 @@ internal sealed record AgentContext
     /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>
     public Action<InstanceId> SuspendForRemovedUsers { get; set; } = _ => { };
 
-    /// <summary>Mirrors artifacts to this node until cancelled.</summary>
+    /// <summary>Copies all artifacts that the cluster references to this node. Runs until cancelled.</summary>
     public required Func<CancellationToken, Task> Mirror { get; init; }
 
     private const string ReportMethod = "/pryv.internal.v1.Peer/ReportAgent";

@@ -13,7 +13,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The I/O shell around the agent core: a single loop feeds events to the core and dispatches its effects.</summary>
+/// <summary>
+/// Connects the agent's state machine (the core) to the outside world. A single loop feeds events to the core and starts the
+/// actions that it requests.
+/// </summary>
 internal sealed class AgentRunner(
     AgentContext context,
     Func<CancellationToken, Task> operations,
@@ -23,7 +26,7 @@ internal sealed class AgentRunner(
 {
     private const int InboxSize = 4_096;
 
-    /// <summary>Maximum number of events per step of the core.</summary>
+    /// <summary>Maximum number of events that the agent's state machine handles in one batch.</summary>
     private const int MaxBatchSize = 256;
 
     /// <summary>Timeout for a query to the agent's event loop, which normally responds quickly.</summary>
@@ -33,7 +36,10 @@ internal sealed class AgentRunner(
     private static readonly TimeSpan MeasureInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PluginInterval = TimeSpan.FromSeconds(60);
 
-    /// <summary>Extra time after the longest grace period, for killing remaining processes and sending the last report.</summary>
+    /// <summary>
+    /// Extra time for a machine shutdown, added to the longest stop grace period of any instance. The time is used to kill
+    /// remaining processes and to send the last report to the leader.
+    /// </summary>
     private static readonly TimeSpan ShutdownMargin = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -109,7 +115,7 @@ internal sealed class AgentRunner(
     /// Stops all instances for a machine shutdown, as their component files specify. Returns when the instances have stopped and
     /// the cluster has been notified, or after a timeout.
     /// </summary>
-    /// <param name="extendTimeout">Receives the time that the shutdown may take.</param>
+    /// <param name="extendTimeout">Called with the maximum time that the shutdown may take.</param>
     public async Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout)
     {
         await _inbox.Writer.WriteAsync(new AgentEvent.MachineShutdown());
@@ -129,16 +135,18 @@ internal sealed class AgentRunner(
     {
         var (instance, reply) = await DataDecisionHandler.RunAsync(context, request, cancel);
 
-        // If the inbox is full, the core checks the folder again later anyway.
+        // If the event queue is full, the event can be dropped, because the agent checks the folder again later anyway.
         _inbox.Writer.TryWrite(new AgentEvent.FolderChanged(instance));
         return reply;
     }
 
-    /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
+    /// <summary>Returns the status of each program (part) in a component's instances on this node.</summary>
     public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) =>
         PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
 
-    /// <exception cref="Grpc.Core.RpcException">The part is not on this node, or its instance is stopped.</exception>
+    /// <exception cref="Grpc.Core.RpcException">
+    /// The requested program (part) is not on this node, or its instance is stopped.
+    /// </exception>
     public async Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel)
     {
         _ = InstanceId.TryParseWithPart(request.Part, out var part);
@@ -169,8 +177,8 @@ internal sealed class AgentRunner(
     private ValueTask PostAsync(AgentEvent answer) => _inbox.Writer.WriteAsync(answer, _stop.Token);
 
     /// <summary>
-    /// Runs the event loop on a dedicated thread, because the loop blocks on disk writes. A small machine has only two pool
-    /// threads, which must stay free for the leader's replies.
+    /// Runs the event loop on a dedicated thread, because the loop blocks on disk writes. On a small machine, the thread pool has
+    /// only two threads, and they must stay free to handle the leader's replies.
     /// </summary>
     private Task LoopAsync(EffectRunner effectRunner) =>
         Task.Factory.StartNew(() => Loop(effectRunner), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -211,8 +219,8 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>
-    /// Watches for the leader's reply to the report that announces a planned daemon stop. The first such report requests the
-    /// extended leases.
+    /// Detects the leader's reply to the first report that announces a planned daemon stop. This report requests the extended
+    /// leases that keep instances running during the stop.
     /// </summary>
     private void TrackStopReport(IReadOnlyList<AgentEffect> effects, List<AgentEvent> events)
     {
@@ -261,13 +269,13 @@ internal sealed class AgentRunner(
             var unverified = session.Context.Trust.Waiting(view.State, self);
             if (trustChanged.IsCompleted)
             {
-                // The disk verification status has just changed and may be based on a newer cluster state, so read the state
-                // again.
+                // The check for an outdated disk has just changed its result. That result may be based on a newer cluster state,
+                // so read the state again.
                 continue;
             }
 
-            // Checks for an address change first. Enabling the private network changes the node's address, and the resulting
-            // restarts must use the new address.
+            // Reports a change of the node's address before passing on new assignments. Enabling the private network changes the
+            // address and restarts instances, and these instances must start with the new address.
             await PostAddressIfChangedAsync();
             var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with
             {

@@ -141,8 +141,8 @@ internal sealed record BoundedCommand(
 
     /// <summary>
     /// Runs the command as a child of this daemon. Each given stream is closed when the corresponding stream of the process
-    /// closes. Until 0.6: this fallback is needed because a version 0.1 guard, which cannot run commands, may still be running
-    /// after an upgrade.
+    /// closes. This fallback is needed until version 0.6, because a version 0.1 guard process cannot run commands and may still
+    /// be running after an upgrade.
     /// </summary>
     /// <returns>The exit code, or null if the command was killed at its timeout.</returns>
     public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)

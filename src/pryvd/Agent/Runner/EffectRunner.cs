@@ -15,7 +15,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Executes effects, concurrently if they are independent. Each result is sent back to the core as an event.</summary>
+/// <summary>
+/// Carries out the actions (effects) that the agent's state machine requests. Independent actions run concurrently, and each
+/// result is sent back as an event.
+/// </summary>
 internal sealed class EffectRunner : IAsyncDisposable
 {
     private const int MaxConcurrentDriverCalls = 16;
@@ -50,7 +53,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         _checks = new CheckRunner(changed => post(changed), BootClock.NowMs, fails => post(fails), context.Counts);
     }
 
-    /// <summary>Faults when an effect fails unexpectedly.</summary>
+    /// <summary>This task fails when one of the agent's actions throws an unexpected exception.</summary>
     public TaskCompletionSource Fault { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Keeps the instances' configuration up to date until cancelled.</summary>
@@ -88,8 +91,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts all effects. The agent's state is persisted before this method returns. Lease renewals do not wait for that write,
-    /// because the affected processes were already persisted before they started.
+    /// Starts all requested actions (effects). The agent's state is written to disk before this method returns. Lease renewals do
+    /// not wait for that write, because their processes were recorded on disk before they started.
     /// </summary>
     public void Execute(IReadOnlyList<AgentEffect> effects)
     {
@@ -293,7 +296,8 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The agent is stopping. It reads the driver's process list again at its next start.
+            // The agent is stopping, so the result is not needed. When the agent starts again, it reads the current process list
+            // from the driver.
         }
         catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !_stop.IsCancellationRequested)
         {
@@ -398,7 +402,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether the 'thaw' hook must run before the instance serves requests. Followers are exempt, because they accept no writes.
+    /// Whether the 'thaw' hook must run before the instance serves requests. Follower replicas skip the hook, because they accept
+    /// no writes.
     /// </summary>
     private bool NeedsThaw(Assignment assignment) =>
         assignment.Role != InstanceRole.Follower
@@ -533,8 +538,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds the container's image and mounts to the start request. The work is queued, so that parts do not create a shared
-    /// folder concurrently.
+    /// Adds the container's image and mounts to the start request. The work is queued, so that an instance's containers do not
+    /// create a shared folder concurrently.
     /// </summary>
     private async Task<StartRequest> CompleteAsync(StartRequest request)
     {
@@ -587,8 +592,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Calls the driver without throttling. Lease renewals use this directly, because a lease must not expire while many other
-    /// instances are starting.
+    /// Calls the process driver without waiting for the concurrency limit. Lease renewals use this method, because a lease could
+    /// otherwise expire while many other instances are starting.
     /// </summary>
     private async Task CallAsync(Func<Task> call)
     {

@@ -35,8 +35,8 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     private readonly UserLocks _thawLocks = new();
 
     /// <summary>
-    /// Runs the 'thaw' hook if the instance's data is recorded as frozen, and removes that record. The start of an instance and
-    /// the periodic search for frozen instances can ask at the same time, and the hook then runs only once.
+    /// Runs the 'thaw' hook if the instance's data is recorded as frozen, and removes that record. The hook runs only once, even
+    /// if the instance's startup and the periodic check call this method concurrently.
     /// </summary>
     /// <returns>The error message, or null on success.</returns>
     public async Task<string?> ThawPendingAsync(Assignment assignment, CancellationToken cancel)

@@ -7,7 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Reports the status of individual parts on this node. The cluster records only the status of the entire instance.
+/// Reports the status of the individual programs (parts) of the instances on this node. The cluster records only the status of an
+/// entire instance.
 /// </summary>
 internal static class PartStates
 {

@@ -22,7 +22,7 @@ internal static class ReleaseStamp
     /// Records the version in the marker file. Called when the process that defines the 'release' hook starts, which happens only
     /// after the hook has succeeded.
     /// </summary>
-    /// <exception cref="IOException">The marker could not be written.</exception>
+    /// <exception cref="IOException">The data folder's marker file could not be written.</exception>
     public static void Write(AgentPaths paths, Assignment owner)
     {
         var home = paths.Home(owner.Instance);

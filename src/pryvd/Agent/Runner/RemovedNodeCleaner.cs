@@ -8,9 +8,9 @@ namespace Pryvd.Agent.Runner;
 
 /// <summary>
 /// Cleans up a machine that was removed from the cluster. Data of instances that now run on other nodes is listed in the
-/// machine's status and deleted after a retention period. Data that exists nowhere else is kept. The retention period is measured
-/// in hours of daemon uptime, not by the wall clock. The period starts again whenever another instance is found running
-/// elsewhere, because that instance may be missing its latest data.
+/// machine's status and deleted after a retention period. Data that exists nowhere else is kept. The period is counted in hours
+/// of daemon uptime. It restarts whenever one more instance is found running elsewhere, because that instance may lack its latest
+/// data.
 /// </summary>
 /// <param name="catalog">The instance data on this machine.</param>
 /// <param name="countFile">

@@ -38,11 +38,11 @@ internal sealed class RemovedUserCleaner(
     public string CurrentPosition => UserTombstoneRow.Position(State.Cluster!.Epoch, store.Applied);
 
     /// <summary>Returns the removed users whose data may still be in the instance's data folder, without duplicates.</summary>
-    /// <exception cref="IOException">The marker cannot be read.</exception>
+    /// <exception cref="IOException">The data folder's marker file cannot be read.</exception>
     public IReadOnlyList<UserTombstone> FindInHome(InstanceId instance) => UsersOf(instance)?.UsersToDelete ?? [];
 
     /// <summary>Whether the instance must run its 'delete' hook for removed users before it serves requests.</summary>
-    /// <exception cref="IOException">The marker cannot be read.</exception>
+    /// <exception cref="IOException">The data folder's marker file cannot be read.</exception>
     public bool MustDeleteBeforeServing(Assignment assignment) =>
         assignment.Spec.KeepsData
         && assignment.Role != InstanceRole.Follower
@@ -53,8 +53,8 @@ internal sealed class RemovedUserCleaner(
     /// If the data folder contains no data of removed users, records this fact in its marker file. Without the record, users who
     /// are created later could be mistaken for removed users.
     /// </summary>
-    /// <returns>Whether the folder is clean.</returns>
-    /// <exception cref="IOException">The marker cannot be read or written.</exception>
+    /// <returns>Whether the folder is free of removed users' data.</returns>
+    /// <exception cref="IOException">The data folder's marker file cannot be read or written.</exception>
     public bool TryMarkClean(InstanceId instance)
     {
         var position = CurrentPosition;
@@ -245,7 +245,7 @@ internal sealed class RemovedUserCleaner(
                 ?? "",
         };
 
-    /// <summary>Records in the marker that the data folder no longer contains data of removed users.</summary>
+    /// <summary>Records in the data folder's marker file that the folder no longer contains data of removed users.</summary>
     /// <param name="position">
     /// The value that <see cref="CurrentPosition"/> had before the component was queried for its users.
     /// </param>
@@ -259,9 +259,9 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Updates the data folder's marker file to record which removed users no longer have data in the folder. The recorded log
-    /// position stops before the first removed user whose data a job still retains. Called when <see cref="FindInHome"/> finds no
-    /// users to delete.
+    /// Records in the data folder's marker file the log position up to which removed users' data has been deleted. The position
+    /// does not advance past a removed user whose data a job still retains. Called when <see cref="FindInHome"/> finds no users
+    /// to delete.
     /// </summary>
     /// <param name="position">
     /// The value that <see cref="CurrentPosition"/> had before the folder was checked for removed users.
@@ -291,7 +291,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Records in the marker that current users are writing to the data folder, although some data of removed users remains.
+    /// Records in the data folder's marker file that current users are writing to the folder, although some data of removed users
+    /// remains.
     /// </summary>
     /// <param name="position">The value of <see cref="CurrentPosition"/> from before the call of
     /// <see cref="HasReusedNames"/>.</param>

@@ -45,7 +45,7 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     private long NowMs => clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Records a process exit. The count is written to disk shortly afterwards.</summary>
-    /// <param name="instance">The instance or part that exited.</param>
+    /// <param name="instance">The instance that exited, or the program (part) within the instance.</param>
     /// <param name="run">Id of the process, unique on this node.</param>
     /// <param name="description">Describes the exit.</param>
     public void Count(InstanceId instance, long run, string description)

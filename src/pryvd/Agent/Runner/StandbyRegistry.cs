@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The status of this node's standbys, for its reports to the leader.</summary>
+/// <summary>The status of the standby copies of instance data on this node, for the node's reports to the leader.</summary>
 internal sealed class StandbyRegistry
 {
     private readonly ConcurrentDictionary<InstanceId, StandbyCopy> _all = new();
@@ -23,8 +23,8 @@ internal sealed class StandbyRegistry
     public void Remove(InstanceId instance) => _all.TryRemove(instance, out _);
 
     /// <summary>
-    /// Requests consecutive refreshes of a standby, even if no data has changed. After two refreshes, all data in the standby is
-    /// at least as recent as the request.
+    /// Requests a number of consecutive syncs of a standby, even if no data has changed. A standby alternates between two
+    /// directory trees, so after two syncs all of its data is at least as recent as the request.
     /// </summary>
     public void RequestRounds(InstanceId instance, int rounds) =>
         _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));

@@ -113,7 +113,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
         catch
         {
-            // Removes the new file system only if it is not mounted and the previous folder is back in its original place.
+            // Removes the new file system only if it is not mounted and the old data folder is back in its original place.
             if (!Directory.Exists(PreviousHomes) && MountTable.Read().FindIn(NewMount) is null)
             {
                 Discard();

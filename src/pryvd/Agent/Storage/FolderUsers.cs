@@ -3,7 +3,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Storage;
 
-/// <summary>Finds the processes that use a folder, without the help of the daemon or the guard.</summary>
+/// <summary>Finds the processes that use a folder, without the help of the daemon or the guard process.</summary>
 internal static class FolderUsers
 {
     private const int RootField = 3;

@@ -323,7 +323,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 return false;
             }
 
-            // The file counts as changed until it has been copied completely.
+            // Marks the file as changed until it has been copied completely, so that an interrupted copy is repeated.
             known.Stat = stat with { Changed = 0 };
             using var target = to.Write(name, isNew: false);
             known.Content!.Update(file, target, stat, Reserve, cancel);

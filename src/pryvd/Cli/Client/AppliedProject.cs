@@ -9,9 +9,9 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// A compose project that is about to be applied, with the checks that protect its data. The project record lists where the
-/// project came from and which data folders it uses. This record is stored in a variable of the component. Like the data itself,
-/// the record therefore survives the deletion of the component and is not changed by a rollback.
+/// A compose project that is about to be applied, with the checks that protect its data. A project record lists where the project
+/// came from and which data folders it uses. The record is stored in a component variable, so it survives the deletion of the
+/// component and is not changed by a rollback.
 /// </summary>
 internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
 {

@@ -128,8 +128,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         );
 
     /// <summary>
-    /// Whether the change affects checks, files or a part's process count. Nodes report the effect of such a change with a delay,
-    /// so instances may still appear healthy at first.
+    /// Whether the change affects health checks, configuration files or the number of processes. Nodes report the effect of such
+    /// a change with a delay, so instances may still appear healthy at first.
     /// </summary>
     private static bool IsReportedLater(ComponentDiff diff) =>
         diff.Change == "changed"

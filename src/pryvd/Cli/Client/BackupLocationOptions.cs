@@ -9,8 +9,9 @@ using Pryvd.Model;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Determines the backup location, either from the cluster's settings or from the command line after the cluster was lost. In the
-/// second case no daemon is contacted, and restic's own variables (RESTIC_PASSWORD, AWS_ACCESS_KEY_ID, ...) apply.
+/// Determines the backup location. It normally comes from the cluster's settings, but it can be given on the command line if the
+/// cluster was lost. In that case no daemon is contacted, and restic's own environment variables (RESTIC_PASSWORD,
+/// AWS_ACCESS_KEY_ID, ...) apply.
 /// </summary>
 internal sealed class BackupLocationOptions
 {
@@ -48,8 +49,8 @@ internal sealed class BackupLocationOptions
             : null;
 
     /// <summary>
-    /// Omits other clusters' backups if this cluster has a backup with the same name. Clusters that share a repository may use
-    /// the same instance names.
+    /// Filters out each backup of another cluster that has the same name as a backup of this cluster. Such name clashes occur
+    /// when clusters that share a backup repository use the same instance names.
     /// </summary>
     public async Task<IReadOnlyList<StoredBackup>> OwnAsync(Call call, IReadOnlyList<StoredBackup> copies)
     {
@@ -62,7 +63,10 @@ internal sealed class BackupLocationOptions
     public static BackupCatalog CatalogOf(Call call, Repository repository) =>
         call.Timeout is { } timeout ? new BackupCatalog(repository) { OpenTimeout = timeout } : new BackupCatalog(repository);
 
-    /// <param name="mayRunOnNode">False if the command writes files on this machine.</param>
+    /// <param name="mayRunOnNode">
+    /// Whether the command may be run on a cluster node instead of this machine. False if the command writes files on this
+    /// machine.
+    /// </param>
     /// <exception cref="RunOnNodeException">The cluster's backups are in a folder on the nodes, or this machine has no
     /// restic.</exception>
     public async Task<Repository> OpenAsync(Call call, bool mayRunOnNode = true)

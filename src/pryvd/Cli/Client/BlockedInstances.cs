@@ -10,12 +10,15 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal sealed class BlockedInstances(Call call)
 {
-    /// <summary>Delay before the first poll. By then, an instance without a node is probably blocked.</summary>
+    /// <summary>Delay before the first poll. An instance that still has no node after this delay is probably blocked.</summary>
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Maximum number of explain queries per poll, because the leader computes a plan for each query.</summary>
+    /// <summary>
+    /// Maximum number of instances per poll for which the CLI asks the leader why they are waiting. Each such query is expensive,
+    /// because the leader computes a new plan.
+    /// </summary>
     private const int MaxQueries = 10;
 
     private readonly WaitExplainer _explainer = new(call);
@@ -62,8 +65,8 @@ internal sealed class BlockedInstances(Call call)
         instance.Node == "" || instance.State == ComponentFormatter.Unknown || instance.SpecVersion < component.Version;
 
     /// <summary>
-    /// Returns the key under which an instance's wait reason is cached. All unplaced instances of a component share a key,
-    /// because they wait for the same reason.
+    /// Returns the cache key for the reason why an instance is waiting. All instances of a component that have no node yet share
+    /// one key, because they wait for the same reason.
     /// </summary>
     private static string KeyOf(Instance instance) => instance.Node == "" ? instance.Id.Split('/')[0] : instance.Id;
 }

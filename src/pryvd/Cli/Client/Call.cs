@@ -70,7 +70,7 @@ internal sealed class Call : IDisposable
         }
     }
 
-    /// <summary>The context from --context or PRYVD_CONTEXT, or null.</summary>
+    /// <summary>The name of the saved cluster connection (context) given by --context or PRYVD_CONTEXT, or null.</summary>
     public string? ContextName => Text(_globals.Context, "PRYVD_CONTEXT");
 
     /// <summary>The value of --timeout, or of PRYVD_TIMEOUT; null when neither is set.</summary>
@@ -120,7 +120,7 @@ internal sealed class Call : IDisposable
         return await pending;
     }
 
-    /// <summary>Options for a stream, which has no deadline unless one was given.</summary>
+    /// <summary>Returns the gRPC options for a streaming call. The call has a deadline only if a timeout is given.</summary>
     public CallOptions StreamOptions(TimeSpan? timeout) =>
         new(deadline: timeout is { } bound ? (Terminal.Clock.GetUtcNow() + bound).UtcDateTime : null, cancellationToken: Stop);
 
@@ -157,7 +157,8 @@ internal sealed class Call : IDisposable
     public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None);
 
     /// <summary>
-    /// Forces a new connection on the next use of <see cref="Daemon"/>. The node is selected again from the CLI context.
+    /// Forces a new connection on the next use of <see cref="Daemon"/>. The node to connect to is chosen again from the saved
+    /// node addresses.
     /// </summary>
     public void ReconnectOnNextUse() => _wantsReconnect = true;
 
@@ -192,7 +193,10 @@ internal sealed class Call : IDisposable
         return connection;
     }
 
-    /// <summary>Reports a failure to reconnect as an RPC failure, so that a watch keeps retrying.</summary>
+    /// <summary>
+    /// Replaces a broken connection. A failure to reconnect is thrown as an RPC error, so that commands that watch a stream keep
+    /// retrying.
+    /// </summary>
     private Connection Reconnect(Connection broken)
     {
         try

@@ -5,8 +5,8 @@ using Pryv.V1;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Creates a clone of a component, or rehearses an update on a temporary clone. First tells the user what the clone will be able
-/// to reach over the network.
+/// Creates a clone of a component, or tests an update on a temporary clone (a rehearsal). Before doing so, tells the user what
+/// the clone will be able to reach over the network.
 /// </summary>
 internal sealed class CloneFlow(Call call, bool yes)
 {
@@ -18,7 +18,10 @@ internal sealed class CloneFlow(Call call, bool yes)
             Description = "Let the clone open connections and write outside its folders, like the original component",
         };
 
-    /// <summary>Checks the request. If the clone cannot be isolated, asks whether it may run without isolation.</summary>
+    /// <summary>
+    /// Validates the request to create a clone. If the clone cannot be isolated, asks the user whether it may run without
+    /// isolation.
+    /// </summary>
     /// <returns>The name of the clone.</returns>
     /// <exception cref="CliException">The user did not agree.</exception>
     public async Task<string> PlanAsync(CreateCloneRequest request)
@@ -56,7 +59,7 @@ internal sealed class CloneFlow(Call call, bool yes)
     /// Tests the update of each changed component on a temporary clone. The components are tested one after another, until one
     /// test fails.
     /// </summary>
-    /// <param name="template">The options that apply to every rehearsal.</param>
+    /// <param name="template">The clone options that apply to every tested component.</param>
     public async Task RehearseAsync(ComponentFiles files, CreateCloneRequest template, bool detach)
     {
         var planRequest = new PlanComponentsRequest { Files = { files.Files } };
@@ -80,8 +83,8 @@ internal sealed class CloneFlow(Call call, bool yes)
             return;
         }
 
-        // Uploading the artifacts and secrets does not affect the running version. A changed secret of a compose project is
-        // stored under a new variable name, which the running version does not use.
+        // It is safe to upload the artifacts and secrets, because the running component version does not use them. Even a changed
+        // secret of a compose project is stored under a new variable name, so the old value stays in place.
         await new ArtifactUpload(call).Upload(files.Uploads);
         await files.Secrets.UploadAsync(call);
         foreach (var request in requests)

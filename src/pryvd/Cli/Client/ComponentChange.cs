@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal static class ComponentChange
 {
-    /// <param name="outcome">Describes what happens to the target.</param>
+    /// <param name="outcome">Text that tells the user what happens to the component or instance.</param>
     /// <param name="next">Advice for the user, or null to explain how to follow the change.</param>
     public static async Task Run(Call call, string target, string change, string outcome, string? next = null)
     {

@@ -4,11 +4,16 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Watches the state of components, across daemon restarts, until a condition holds.</summary>
+/// <summary>
+/// Watches the state of components until a given condition is true. The watch continues across daemon restarts.
+/// </summary>
 /// <param name="names">The components to watch, or empty for all.</param>
 internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<string> names)
 {
-    /// <summary>Interval for rechecking the wait condition without a change, because the condition may depend on time.</summary>
+    /// <summary>
+    /// How often the awaited condition is checked again while no component changes. This is needed because the condition may
+    /// depend on time.
+    /// </summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Stop retrying if the daemon has sent no state by this deadline.</summary>

@@ -35,7 +35,9 @@ internal sealed class CopyListing(Call call)
         return [.. all.Where(backup => backup.Cluster == reply.Backups.Cluster)];
     }
 
-    /// <summary>Returns the expiry time of each backup, keyed by full id. Backups that never expire are omitted.</summary>
+    /// <summary>
+    /// Returns the expiry time of each backup, keyed by the full backup id. Backups that never expire are omitted.
+    /// </summary>
     public IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(BackupPolicyInfo policy, IReadOnlyList<StoredBackup> backups)
     {
         var settings = new BackupSettings
@@ -54,7 +56,7 @@ internal sealed class CopyListing(Call call)
     public static InstanceId? InstanceOf(StoredBackup backup) =>
         InstanceId.TryParse(backup.Subject, out var instance) ? instance : null;
 
-    /// <exception cref="CliException">No backup of an instance has the id.</exception>
+    /// <exception cref="CliException">No instance backup has the given id.</exception>
     public StoredBackup RequireBackup(ListCopiesReply reply, IReadOnlyList<StoredBackup> backups, string id)
     {
         if (
@@ -88,7 +90,9 @@ internal sealed class CopyListing(Call call)
         }
     }
 
-    /// <summary>After a purge, prints the component's data copies and backups that still exist.</summary>
+    /// <summary>
+    /// After a component was permanently deleted (purged), prints the copies and backups of its data that still exist.
+    /// </summary>
     public async Task NoteAfterPurgeAsync(string component)
     {
         ListCopiesReply reply;

@@ -17,13 +17,18 @@ namespace Pryvd.Cli.Client;
 /// </param>
 internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task jobEnded)
 {
-    /// <summary>The value of the 'home' setting for instances that stay on their node during a drain.</summary>
+    /// <summary>
+    /// The value of a component's 'home' setting which means that its instances stay on their node during a drain.
+    /// </summary>
     private const string Stays = "wait";
 
     /// <summary>Interval at which the command explains why instances are still on the node.</summary>
     private static readonly TimeSpan ExplainInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>Extra wait after the job ends, because instance updates arrive on a different stream than job updates.</summary>
+    /// <summary>
+    /// How long to keep waiting after the drain job ends. Instance updates arrive on a different stream than job updates, so they
+    /// may arrive later.
+    /// </summary>
     private static readonly TimeSpan SettleDelay = TimeSpan.FromSeconds(1);
 
     private readonly InstanceLines _lines = new(call);

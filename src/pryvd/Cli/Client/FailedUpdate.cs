@@ -5,15 +5,15 @@ using Pryvd.Model;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Reports an update that failed and is being rolled back. Shows the failed program's output and the version that runs
-/// afterwards.
+/// Reports a component update that failed and is being rolled back. Shows the output of the process that failed, and the
+/// component version that runs after the rollback.
 /// </summary>
 /// <param name="versions">The version that the command applied, by component.</param>
 internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> versions)
 {
     /// <summary>
-    /// How long a rollback must appear halted before the CLI reports it as halted. The delay is needed because, just after a
-    /// rollback starts, the instance statuses still describe the failed version.
+    /// How long a rollback must appear halted before the CLI reports it as halted. Just after a rollback starts, the instance
+    /// statuses still describe the failed version, so the rollback may wrongly appear halted.
     /// </summary>
     private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(15);
 

@@ -15,7 +15,8 @@ internal static class Failure
 {
     private const string NoLeaderHint = "see 'pryvd status'; reads still work with --stale";
 
-    // EPIPE: the reader of the output has exited, as head does. This is not an error.
+    // The error EPIPE, which occurs when the program that reads the output (such as 'head') has exited. The CLI does not treat it
+    // as a failure.
     private const int BrokenPipe = 32;
 
     private static readonly TimeSpan _probeTimeout = TimeSpan.FromSeconds(2);

@@ -21,8 +21,8 @@ internal sealed class HealthyWait(Call call)
     public bool RollsBackOnFailure { get; init; }
 
     /// <summary>
-    /// How long all instances must stay healthy before the wait ends. A node may detect a failure only a short time after it has
-    /// received a new version.
+    /// How long all instances must stay healthy before the wait ends. The delay is needed because a node takes a moment to notice
+    /// that a new version fails.
     /// </summary>
     public TimeSpan MinHealthyTime { get; init; }
 
@@ -42,7 +42,7 @@ internal sealed class HealthyWait(Call call)
     private Deadline? _healthyDeadline;
     private Deadline? _confirmNoticeDeadline;
 
-    /// <summary>Advice for each component whose update waits for the operator.</summary>
+    /// <summary>For each component whose update needs an action from the operator, a hint that says what to do.</summary>
     public SortedDictionary<string, string> AwaitingOperator { get; } = new(StringComparer.Ordinal);
 
     /// <param name="versions">The expected version of each component, or 0 for any.</param>
@@ -160,8 +160,8 @@ internal sealed class HealthyWait(Call call)
 
     /// <summary>
     /// Restarts the default timeout each time an instance becomes ready, because a rolling update of many instances is slow. The
-    /// default timeout is also extended while a 'release' hook runs, because the hook has its own timeout. A timeout that the
-    /// user specified is never extended.
+    /// default timeout is also extended while a 'release' hook (such as a database migration) runs, because the hook has its own
+    /// timeout. A timeout that the user specified is never extended.
     /// </summary>
     private void ExtendDeadline(List<Instance> missing)
     {

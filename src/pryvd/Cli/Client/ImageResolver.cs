@@ -77,9 +77,9 @@ internal sealed class ImageResolver(Call call)
     }
 
     /// <summary>
-    /// Finds an image by name. An image that was built on this machine is preferred, because the connected node may have an older
-    /// image with the same name. An image that this machine pulled from a registry is used only as a last resort. Otherwise the
-    /// deployed version would depend on whose machine runs the deployment.
+    /// Finds a container image by name. An image built on this machine is preferred, because the node that the CLI is connected
+    /// to may have an older image with that name. An image that this machine pulled from a registry is used only as a last
+    /// resort, so that the deployed version does not depend on who deploys it.
     /// </summary>
     private async Task<ArtifactContent> FindAsync(string name)
     {
@@ -130,7 +130,8 @@ internal sealed class ImageResolver(Call call)
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // Until 0.6: a node that runs version 0.4 does not implement this call and cannot receive images.
+            // A node that runs release 0.4 does not implement this call and cannot receive images. Until 0.6: this case is needed
+            // only for such nodes.
             return null;
         }
     }

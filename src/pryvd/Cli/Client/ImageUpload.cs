@@ -19,7 +19,7 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
     /// <summary>Timeout for the node to read or write a whole image.</summary>
     private static readonly TimeSpan _nodeTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>Returns the artifact of the image.</summary>
+    /// <summary>Uploads the image and returns the description of the artifact under which the cluster stores it.</summary>
     public async Task<ArtifactContent> SendAsync(LocalImage image)
     {
         var content = (await FindAsync(image.Id, [])).Image ?? await SaveAndSendAsync(image);

@@ -18,7 +18,10 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     /// <summary>The stream name of the lines that pryvd itself inserts into the output.</summary>
     public const string OwnStream = "pryvd";
 
-    /// <summary>Restricts the output of a component to this part. Empty for all parts.</summary>
+    /// <summary>
+    /// The name of the one service (part) of the component whose output is printed. Empty to print the output of all its
+    /// services.
+    /// </summary>
     public string Part { get; init; } = "";
 
     /// <summary>Skips lines after this time.</summary>
@@ -28,7 +31,10 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     private readonly Lock _printLock = new();
     private bool _isPartial;
 
-    /// <summary>Prints an instance's output, merging all its parts unless one is named.</summary>
+    /// <summary>
+    /// Prints an instance's output. If the instance consists of several services (parts), their output is merged, unless the user
+    /// selected one service.
+    /// </summary>
     public async Task PrintInstance()
     {
         var sources = await SourcesAsync();
@@ -72,7 +78,10 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    /// <summary>Returns the names of an instance's logs: one per part, or the instance's own name if it has no parts.</summary>
+    /// <summary>
+    /// Returns the names of an instance's logs. An instance with several services (parts) has one log per service. Any other
+    /// instance has one log, named after the instance.
+    /// </summary>
     private IReadOnlyList<string> SourcesOf(Instance instance) =>
         instance.Parts.Count == 0 && Part.Length == 0
             ? [instance.Id]
@@ -165,7 +174,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    /// <summary>Reports that the log of one instance or part is unavailable. The other logs are still printed.</summary>
+    /// <summary>Reports that one log is unavailable. The other requested logs are still printed.</summary>
     private void ReportMissing(RpcException failure)
     {
         _isPartial = true;

@@ -13,7 +13,9 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
     private string _lastStatus = "";
     private Job? _job;
 
-    /// <summary>The step at which to stop following. The rest of the job continues in the background.</summary>
+    /// <summary>
+    /// The job step at which the CLI stops showing the job's progress. The rest of the job continues in the background.
+    /// </summary>
     public string? Until { get; init; }
 
     /// <returns>The job when it has ended, halted or reached <see cref="Until"/>.</returns>

@@ -21,7 +21,7 @@ internal static class LastOutput
     );
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Prints nothing for an instance that is healthy or has not run.</summary>
+    /// <summary>Prints the instance's last log lines, unless the instance is healthy or has never run.</summary>
     public static async Task Print(Call call, Instance? instance)
     {
         if (instance is not null && (ComponentFormatter.HasExited(instance) || instance.State is Starting or "unhealthy"))
@@ -30,7 +30,9 @@ internal static class LastOutput
         }
     }
 
-    /// <summary>Prints the output of the instance's most recent process, regardless of how the process exited.</summary>
+    /// <summary>
+    /// Prints the last lines of output from the latest start of the instance, regardless of how its process exited.
+    /// </summary>
     public static Task Show(Call call, Instance instance) => Show(call, instance, Sources(instance));
 
     /// <summary>Returns the first instance of the component that is mentioned in a failure message, or null.</summary>
@@ -47,9 +49,9 @@ internal static class LastOutput
             return;
         }
 
-        // Shows the logs that the failure message names, such as the separate log of a hook or of a temporary replacement process
-        // (stand-in). The output of the previous process is shown too. A rollback may already have started the old version again,
-        // so the latest process may not be the one that failed.
+        // Show the logs that the failure message names. Hooks and temporary replacement processes have their own logs, for
+        // example. Include the output from before the last restart, because a rollback may already have replaced the failed
+        // process with the old version.
         var names = NamesIn(failure).ToList();
         var logs = names.Where(name => name.StartsWith($"{instance.Id}/", StringComparison.Ordinal)).Distinct().ToList();
         var parts = instance.Parts.Where(names.Contains).Select(part => $"{instance.Id}/{part}").ToList();
@@ -84,7 +86,8 @@ internal static class LastOutput
     }
 
     /// <summary>
-    /// Returns the names of the logs to show. Prefers the unhealthy parts, which are found by name in the instance's status text.
+    /// Returns the names of the logs to show. If the instance has several services (parts), the logs of the unhealthy services
+    /// are preferred. These services are the ones that the instance's status text names.
     /// </summary>
     private static IEnumerable<string> Sources(Instance instance)
     {
@@ -106,7 +109,7 @@ internal static class LastOutput
     {
         var lines = await Read(call, instance, source);
 
-        // Skip parts that have written nothing.
+        // Skip logs that contain no output.
         if (
             lines.Count > 0
             && (

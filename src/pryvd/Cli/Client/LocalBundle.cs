@@ -36,7 +36,8 @@ internal static partial class LocalBundle
     ];
 
     /// <summary>
-    /// Hashes a bundle and schedules its upload. A missing bundle is skipped, and the daemon reports it with its line number.
+    /// Hashes a bundle (a local folder or file that is packed into an archive) and schedules its upload. A missing bundle is
+    /// skipped here, and the daemon later reports it with its line number in the component file.
     /// </summary>
     public static async Task AddAsync(
         ComponentFile file,
@@ -58,7 +59,8 @@ internal static partial class LocalBundle
     }
 
     /// <summary>
-    /// Opens the content of a pending upload. The content is either a bundle, which is packed into an archive, or a plain file.
+    /// Opens the content of a pending upload. A plain file is opened directly. A bundle (a folder or file that the nodes unpack)
+    /// is packed into an archive first.
     /// </summary>
     public static FileStream OpenUpload(string upload) =>
         upload.StartsWith(ContentReference.BundlePrefix, StringComparison.Ordinal)

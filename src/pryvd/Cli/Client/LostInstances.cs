@@ -159,8 +159,8 @@ internal sealed class LostInstances(Call call)
             .FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
 
     /// <summary>
-    /// Whether the instance has lost its data and needs a restore. Follower replicas are excluded, because they copy their data
-    /// from the primary. Restoring a follower would also roll back the primary.
+    /// Whether the instance has lost its data and needs a restore. False for follower replicas, which copy their data from the
+    /// primary instead. Restoring a follower from a backup would also reset the primary to that backup.
     /// </summary>
     private static bool IsLost(Instance instance) => instance is { State: Lost, Role: not "follower" };
 
@@ -169,8 +169,8 @@ internal sealed class LostInstances(Call call)
         instance.HasNewerData ? instance.NewerData : LegacyPhrases.SaysNewerData(instance.Detail);
 
     /// <summary>
-    /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned about
-    /// newer data, because a standby that holds such data is discarded soon after a restore.
+    /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned about such
+    /// data, because a standby copy that contains it is deleted soon after the restore.
     /// </summary>
     private static string? DescribeNewerData(Call call, Instance instance)
     {

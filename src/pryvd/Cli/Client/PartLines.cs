@@ -5,15 +5,17 @@ using Pryvd.Cli.Formatting;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Prints one row for each part of a component's instances, like 'docker compose ps'. Unhealthy parts also show their last line
-/// of output.
+/// Prints one row for each service (part) of a component's instances, like 'docker compose ps'. For an unhealthy service, its
+/// last line of output is printed too.
 /// </summary>
 internal static class PartLines
 {
     private const int MaxLineLength = 200;
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Prints nothing if the component has no parts.</summary>
+    /// <summary>
+    /// Prints the rows. Prints nothing if the component is a single program and not a group of services (parts).
+    /// </summary>
     public static async Task Print(Call call, Component component)
     {
         var parts = component.Instances.SelectMany(instance => instance.PartStates).ToList();

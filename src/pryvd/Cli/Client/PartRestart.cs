@@ -4,11 +4,11 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Restarts one part of an instance while the other parts keep running.</summary>
-/// <param name="name">The part, such as wiki/0/db or wiki/db.</param>
+/// <summary>Restarts one service (part) of an instance while the instance's other services keep running.</summary>
+/// <param name="name">The name of the service (part) to restart, such as wiki/0/db or wiki/db.</param>
 internal sealed class PartRestart(Call call, string name)
 {
-    /// <exception cref="CliException">The part does not become healthy in time.</exception>
+    /// <exception cref="CliException">The restarted service does not become healthy in time.</exception>
     public async Task Run(bool isDetached)
     {
         var restart = await call.Once(options =>

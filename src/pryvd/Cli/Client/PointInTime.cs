@@ -16,8 +16,8 @@ internal sealed record ChosenCopy(string Instance, long TimeMs, CopyInfo? OnNode
 internal sealed class PointInTime(Call call)
 {
     /// <summary>
-    /// The kinds of data copies whose content never changes. Standbys are excluded, because a standby could be refreshed after it
-    /// was chosen and before it is restored.
+    /// The kinds of data copies whose content never changes. Standby copies are excluded, because they are refreshed periodically
+    /// and could change before the restore starts.
     /// </summary>
     private static readonly string[] FixedRoles =
     [

@@ -18,8 +18,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     : ISuccessor
 {
     /// <summary>
-    /// Maximum wait for the leader's plan to place the component on this node. The wait is needed because nodes report their data
-    /// folders only every few seconds.
+    /// Maximum time to wait for the leader to choose this node for the component. The choice can be delayed, because nodes report
+    /// their data folders to the leader only every few seconds.
     /// </summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(20);
 

@@ -71,7 +71,9 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// Converts a compose file to a component and prints notes about differences in behaviour. The caller must upload the
     /// returned secrets.
     /// </summary>
-    /// <param name="running">Looks up the running containers during a take-over; otherwise null.</param>
+    /// <param name="running">
+    /// Looks up the project's running containers when a running compose project is migrated to pryvd. Null in all other cases.
+    /// </param>
     /// <exception cref="CliException">The file cannot be read.</exception>
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(
         Call call,

@@ -21,8 +21,8 @@ internal static class Report
 
         if (withJson && failure.Message != "")
         {
-            // Print the error as JSON on an extra line of standard error. This leaves the text lines in the format that they had
-            // before release 0.5, and keeps standard output for results only.
+            // Print the error as JSON on an extra line of standard error. Standard output is reserved for results, and the
+            // existing text lines must keep the format that they had before release 0.5.
             var error = new JsonObject
             {
                 ["code"] = failure.Code,

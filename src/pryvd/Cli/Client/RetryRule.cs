@@ -13,7 +13,7 @@ internal static class RetryRule
     public const string PushbackTrailer = "grpc-retry-pushback-ms";
 
     /// <param name="wasReached">
-    /// Whether the daemon has responded earlier in this command. A daemon that has never responded is assumed not to be running.
+    /// Whether the daemon has responded earlier in this command. If it has not, the daemon is assumed not to be running.
     /// </param>
     /// <returns>The minimum delay, or null if a retry is pointless.</returns>
     public static TimeSpan? Wait(RpcException failure, bool wasReached)

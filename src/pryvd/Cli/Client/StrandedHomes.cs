@@ -30,8 +30,8 @@ internal sealed class StrandedHomes
     public string Warning => HomesWarning + (LastCopies.Length > 0 ? $" {LastCopies}" : "");
 
     /// <summary>
-    /// A warning that lists the standbys and other folders on this node that are the last copy of an instance's data. Empty if
-    /// there are none.
+    /// A warning that lists the data folders on this node, such as standby copies, that are the last remaining copy of an
+    /// instance's data. Empty if there are none.
     /// </summary>
     public string LastCopies { get; private init; } = "";
 

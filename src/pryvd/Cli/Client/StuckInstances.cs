@@ -17,8 +17,8 @@ internal sealed class StuckInstances(TimeProvider clock)
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// A shorter grace period, for failures that cannot be caused by a slow dependency. It only needs to cover the time during
-    /// which the status may still describe the instance's previous process.
+    /// A shorter time after which a failing instance counts as stuck, used for failures that a slow dependency cannot cause. It
+    /// is only long enough for the status of the instance's previous process to be replaced.
     /// </summary>
     private static readonly TimeSpan ShortGracePeriod = TimeSpan.FromSeconds(3);
 

@@ -5,7 +5,7 @@ using Pryvd.Cli.Formatting;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Tells a waiting user what instances are waiting for, according to the leader's plan. Each reason is printed once, and again
+/// Tells the user why instances are still waiting, as reported by the leader's planner. Each reason is printed once, and again
 /// only when it changes.
 /// </summary>
 internal sealed class WaitExplainer(Call call)

@@ -6,8 +6,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Follows a stream across daemon restarts, resuming from the last printed position. Ends after --timeout, on a permanent
-/// failure, on Ctrl-C, or when the daemon has been unreachable for PRYVD_TIMEOUT.
+/// Reads a stream from the daemon, and resumes at the last printed position if the daemon restarts. Reading ends after --timeout,
+/// on a permanent failure or on Ctrl-C. It also ends when the daemon has been unreachable for the time given in PRYVD_TIMEOUT.
 /// </summary>
 /// <param name="isQuiet">
 /// Suppresses the notes about disconnects. Set this if another watch in the same command already prints them.
@@ -72,8 +72,8 @@ internal sealed class Watch(Call call, bool isQuiet = false)
     private bool IsOver => _deadline?.Remaining <= TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Waits briefly to see whether the daemon accepted the watch. Response headers do not prove this, because a rejected call
-    /// also returns headers. However, the first read of a rejected call fails immediately.
+    /// Waits briefly to see whether the daemon accepted the streaming call. A rejected call is recognized because its first read
+    /// fails immediately. The response headers cannot be used for this, because a rejected call returns headers too.
     /// </summary>
     private async Task WaitForStart(Task first, Task headers)
     {

@@ -45,8 +45,8 @@ internal static class ShellText
             """;
 
     /// <summary>
-    /// Builds the shell 'case' branches for options that take a value. Command-specific branches come first, followed by a
-    /// wildcard branch with each option's most common completion.
+    /// Builds the shell 'case' branches that complete the values of options. Branches for specific commands come first. They are
+    /// followed by a fallback branch for each option, which offers the completion that most commands use for that option.
     /// </summary>
     /// <param name="list">Formats a list of words for the shell.</param>
     private static string OptionValueCases(CompletionModel model, Func<string, string> list)

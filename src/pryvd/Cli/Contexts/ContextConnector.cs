@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Contexts;
 /// Connects over ssh to a node of a saved cluster connection (context). Prefers a node that has a quorum, and saves the node list
 /// that the node returns.
 /// </summary>
-/// <param name="saved">The address with which the context was added.</param>
+/// <param name="saved">The address that the user gave when saving this cluster connection (context).</param>
 /// <param name="timeout">Timeout for the whole command, or null to wait as long as ssh does.</param>
 internal sealed class ContextConnector(
     Terminal terminal,
@@ -33,7 +33,8 @@ internal sealed class ContextConnector(
     }
 
     /// <summary>
-    /// Connects to the address with which the context was added. Used by commands that affect that specific machine.
+    /// Connects to the address that the user gave when saving this cluster connection. Used by commands that affect that specific
+    /// machine.
     /// </summary>
     public Connection ConnectToSaved() => Open(saved, connectTimeout: null);
 
@@ -102,7 +103,7 @@ internal sealed class ContextConnector(
                 var connection = TryOpen(address);
                 var status = connection is null ? null : StatusOf(connection);
 
-                // A private address or a reused name may lead to a node of another cluster.
+                // Check the cluster id, because a private IP address or a reused host name may lead to a node of another cluster.
                 if (status is null || status.ClusterId != known.ClusterId || (best is not null && !status.Quorum))
                 {
                     connection?.Dispose();
@@ -143,7 +144,7 @@ internal sealed class ContextConnector(
         }
         catch (CliException)
         {
-            // ssh has printed the reason.
+            // The connection failed, and ssh has already printed the reason.
             return null;
         }
     }
@@ -162,7 +163,8 @@ internal sealed class ContextConnector(
         }
         catch (RpcException)
         {
-            // Ignores the failure. If the command uses this node anyway, its own request reports the error.
+            // Ignore the failed status request. If the command later uses this node anyway, the command's own request reports the
+            // error.
             return null;
         }
     }
@@ -177,7 +179,7 @@ internal sealed class ContextConnector(
 
         try
         {
-            // Read the file again, because another command may have changed it during the login.
+            // Read the file of saved connections again, because another pryvd command may have changed it during the ssh login.
             var file = ContextFile.Read(terminal);
             file.Nodes[context] = learned;
             file.Write();

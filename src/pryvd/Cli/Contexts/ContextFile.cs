@@ -10,7 +10,7 @@ namespace Pryvd.Cli.Contexts;
 /// </summary>
 internal sealed class ContextFile
 {
-    /// <summary>The built-in context for the local daemon.</summary>
+    /// <summary>The name of the built-in connection (context) that refers to the daemon on this machine.</summary>
     public const string Default = "default";
 
     private readonly string? _path;
@@ -18,10 +18,10 @@ internal sealed class ContextFile
     private ContextFile(string? path, string current, SortedDictionary<string, string> addresses) =>
         (_path, Current, Addresses) = (path, current, addresses);
 
-    /// <summary>The name of the context in use.</summary>
+    /// <summary>The name of the currently selected cluster connection (context).</summary>
     public string Current { get; set; }
 
-    /// <summary>The address of each context by name, excluding <see cref="Default"/>.</summary>
+    /// <summary>The address of each saved cluster connection (context) by name, excluding <see cref="Default"/>.</summary>
     public SortedDictionary<string, string> Addresses { get; }
 
     /// <summary>
@@ -85,7 +85,7 @@ internal sealed class ContextFile
         );
     }
 
-    /// <exception cref="CliException">No context has this name.</exception>
+    /// <exception cref="CliException">No saved cluster connection (context) has this name.</exception>
     public ContextAddress Find(string name)
     {
         if (name == Default)

@@ -6,7 +6,7 @@ using Pryvd.Hosting;
 namespace Pryvd.Cli.Contexts;
 
 /// <summary>The cached node addresses of a cluster, which let the CLI connect while one node is down.</summary>
-/// <param name="ClusterId">Empty until a node has responded.</param>
+/// <param name="ClusterId">The id of the cluster. Empty until a node has responded.</param>
 /// <param name="Last">The address that responded last. It is tried first.</param>
 /// <param name="Logins">The ssh addresses that the user specified or that have responded, by node name.</param>
 /// <param name="Hosts">The host that each member advertises to its peers, by node name.</param>
@@ -28,7 +28,7 @@ internal sealed record KnownNodes(
     public IEnumerable<string> Names => Logins.Keys.Union(Hosts.Keys).Order(StringComparer.Ordinal);
 
     /// <summary>Returns the addresses to try, in order.</summary>
-    /// <param name="saved">The address with which the context was added.</param>
+    /// <param name="saved">The address that the user gave when saving this cluster connection (context).</param>
     public IReadOnlyList<ContextAddress> Candidates(ContextAddress saved)
     {
         var unvisited = Hosts.Where(node => !Logins.ContainsKey(node.Key)).ToList();
@@ -44,7 +44,7 @@ internal sealed record KnownNodes(
     }
 
     /// <summary>Returns the addresses at which one node may be reached, in order.</summary>
-    /// <param name="saved">The address with which the context was added.</param>
+    /// <param name="saved">The address that the user gave when saving this cluster connection (context).</param>
     public IReadOnlyList<ContextAddress> CandidatesFor(ContextAddress saved, string node)
     {
         string?[] guesses = [HostLike(saved, node), Hosts.GetValueOrDefault(node)];
@@ -62,7 +62,7 @@ internal sealed record KnownNodes(
         var learned = this with { ClusterId = status.ClusterId, Logins = Logins.SetItem(status.Node, address.ToString()) };
         if (!status.Quorum)
         {
-            // The member list of a node without a quorum may be outdated.
+            // Do not update the list of nodes, because the member list of a node without a quorum may be outdated.
             return learned;
         }
 
@@ -73,8 +73,8 @@ internal sealed record KnownNodes(
             select KeyValuePair.Create(member.Name, peer.Host)
         );
 
-        // Drops the ssh addresses of removed nodes, but only if the cluster has no observers. The status reply does not list
-        // observers, so they would look like removed nodes.
+        // Drop the ssh addresses of nodes that were removed from the cluster. Skip this if the cluster has observers (nodes
+        // outside the Raft group), because the status reply omits them and they would look like removed nodes.
         var removed = learned.Logins.Keys.Where(name => status.Observers == 0 && !hosts.ContainsKey(name));
         return learned with { Last = address.ToString(), Logins = learned.Logins.RemoveRange(removed), Hosts = hosts };
     }
@@ -95,8 +95,9 @@ internal sealed record KnownNodes(
         Empty.SetItems(json.AsObject().Select(item => KeyValuePair.Create(item.Key, item.Value!.GetValue<string>())));
 
     /// <summary>
-    /// Guesses a node's host name from the saved address: if node n1 is n1.example, node n2 is n2.example. Such a name is more
-    /// likely than an IP address to be reachable from outside and to match the user's ssh configuration.
+    /// Guesses a node's host name from the saved address: if node n1 is n1.example, node n2 is n2.example. A host name is
+    /// preferred to an IP address, because it is more likely to be reachable from outside the cluster and to match the user's ssh
+    /// configuration.
     /// </summary>
     private string? HostLike(ContextAddress saved, string node)
     {

@@ -17,7 +17,7 @@ internal static class SshLogin
     /// <param name="timeout">
     /// The login timeout, or null to wait as long as ssh does, including any time spent at a password prompt.
     /// </param>
-    /// <param name="isReady">An additional check after the login.</param>
+    /// <param name="isReady">An additional readiness check that runs after the login.</param>
     /// <exception cref="CliException">The connection could not be established.</exception>
     public static void Wait(
         Process ssh,

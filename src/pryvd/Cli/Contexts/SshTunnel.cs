@@ -29,9 +29,9 @@ internal sealed class SshTunnel : IDisposable
         """;
 
     /// <summary>
-    /// Options for ssh. They tolerate failed port forwards from the user's ssh configuration, because another ssh process may be
-    /// using the ports. They reuse an existing shared ssh connection. They never share a new connection, because it closes when
-    /// this command ends.
+    /// Options for ssh. Failed port forwards from the user's ssh configuration are tolerated, because another ssh process may be
+    /// using the ports. An existing shared ssh connection is reused. A new connection is never offered for sharing, because it
+    /// closes when this command ends.
     /// </summary>
     private static readonly string[] Settings =
     [

@@ -26,7 +26,7 @@ internal static class AlertText
         }
     }
 
-    /// <summary>Formats the time period of an incident that has ended.</summary>
+    /// <summary>Formats the start and end time of an alert that has ended.</summary>
     public static string Period(Need incident, TimeZoneInfo zone)
     {
         var start = Times.Local(incident.SinceMs, zone);

@@ -34,8 +34,8 @@ internal static class ComponentFormatter
         };
 
     /// <summary>
-    /// Returns a one-word summary. An enabled component is "running" only if at least one instance is healthy and no instance
-    /// needs an operator. Otherwise the summary is the state of an affected instance, such as crash_loop.
+    /// Returns the component's condition as one word. An enabled component is "running" only if at least one instance is healthy
+    /// and no instance needs an operator. Otherwise the word is the state of an instance that has a problem, such as crash_loop.
     /// </summary>
     public static string Condition(Component component) =>
         State(component) is var state && state == Running && component.Instances.Count > 0
@@ -59,7 +59,7 @@ internal static class ComponentFormatter
     public static string StateWithUpdate(Component component) =>
         component.Update is { } update ? $"{DisplayState(component)}, {update.State.Replace('_', ' ')}" : DisplayState(component);
 
-    /// <summary>Lists the component's nodes and marks those that host a primary.</summary>
+    /// <summary>Lists the nodes that run the component, and marks each node that hosts a primary replica.</summary>
     public static string Nodes(Component component) =>
         string.Join(
             ",",
@@ -155,7 +155,7 @@ internal static class ComponentFormatter
     /// <summary>Removes the quotes from a JSON string. Other JSON values are returned unchanged.</summary>
     private static string TextOf(string json) => json.StartsWith('"') ? JsonText.Bare(json) : json;
 
-    /// <summary>Formats a plan: what the cluster would do, and what it would wait for.</summary>
+    /// <summary>Formats the preview of a change: what the cluster would do, and what it would wait for.</summary>
     public static IEnumerable<string> Lines(PlanComponentsReply plan) =>
         Lines(plan.Components).Concat(Steps(plan)).Concat(Notes(plan));
 

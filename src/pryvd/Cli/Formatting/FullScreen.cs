@@ -19,7 +19,9 @@ internal sealed class FullScreen : IDisposable
         terminal.Screen.Write(EnterAlternateScreen);
     }
 
-    /// <param name="print">Prints the page. Lines that do not fit are replaced by a count.</param>
+    /// <param name="print">
+    /// Prints the page. Lines that do not fit on the screen are replaced by the number of omitted lines.
+    /// </param>
     public void Paint(Action<Terminal> print)
     {
         var text = new StringWriter();

@@ -46,7 +46,10 @@ internal sealed class InstanceLines(Call call)
         }
     }
 
-    /// <summary>Must be called when other output is printed, so that the next update starts below that output.</summary>
+    /// <summary>
+    /// Ends the in-place updating of the lines on screen. Call this when other output is printed, so that the next update appears
+    /// below that output.
+    /// </summary>
     public void Leave() => _onScreen = 0;
 
     private void Redraw()

@@ -3,7 +3,7 @@ using Clip = Pryvd.Model.Clip;
 
 namespace Pryvd.Cli.Formatting;
 
-/// <summary>Shortens long values, such as whole files, to the part that is relevant for display.</summary>
+/// <summary>Shortens long values, such as the content of whole files, to the section that is relevant for display.</summary>
 internal static class LongValues
 {
     private const int MaxLength = 300;

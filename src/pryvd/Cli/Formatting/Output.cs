@@ -91,8 +91,8 @@ internal sealed class Output(Terminal terminal, bool isJson)
     }
 
     /// <summary>
-    /// If the answer came from a node's possibly outdated local state, prints a note with its age. JSON output contains the age
-    /// as a field instead.
+    /// If the reply came from a node's local state, which may be outdated, prints a note that says how old that state is. JSON
+    /// output contains the age as a field instead.
     /// </summary>
     public void Age(ReadInfo? info)
     {

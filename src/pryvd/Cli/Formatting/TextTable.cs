@@ -4,9 +4,9 @@ using Spectre.Console.Rendering;
 namespace Pryvd.Cli.Formatting;
 
 /// <summary>
-/// Prints a table with headings. In a pipe every row is one line and no cell is truncated. On a narrow terminal, the widest
-/// columns move below their row, each with its heading, so that no word is broken. In a two-column table of names and values,
-/// long values wrap instead.
+/// Prints a table with headings. In piped output, every row is one line and no cell is truncated. On a narrow terminal, the cells
+/// of the widest columns are printed below their row, each with its heading, so that no word is broken. In a two-column table of
+/// names and values, long values wrap instead.
 /// </summary>
 internal sealed class TextTable(params string[] headings)
 {
@@ -86,8 +86,8 @@ internal sealed class TextTable(params string[] headings)
             return (columns, WideGap);
         }
 
-        // On a narrow terminal, wide columns are printed below their row. The name column always stays in the row, and so does a
-        // column without a heading in front of it.
+        // Count the leading columns that always stay in the row, even on a narrow terminal. These are the name column and, if
+        // there is one, the column without a heading before it.
         var names = headings[0].Length == 0 ? 2 : 1;
         columns.RemoveAll(column => column >= names && _rows.All(row => row[column].Length == 0));
         while (columns.Count > names && Width(columns, NarrowGap) > width)

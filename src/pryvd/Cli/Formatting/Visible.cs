@@ -61,7 +61,8 @@ internal static partial class Visible
         return shown.ToString();
     }
 
-    // Unicode format characters count as hidden, because they can reverse the text direction and conceal text.
+    // Unicode format characters are treated like control characters, because they can reverse the text direction and conceal
+    // text.
     private static bool IsHidden(char c) =>
         char.IsControl(c)
         || CharUnicodeInfo.GetUnicodeCategory(c)

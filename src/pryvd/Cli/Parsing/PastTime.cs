@@ -14,7 +14,7 @@ internal static partial class PastTime
         var ago = Ago().Match(text.Trim());
         var duration = ago.Success ? Unit().Replace(ago.Groups["duration"].Value, "${letter}") : text;
 
-        // A bare number could mean a year or an hour as well as seconds.
+        // Reject a number without a unit, because it could mean a year, an hour or a number of seconds.
         if (duration.All(char.IsAsciiDigit) || !TimestampText.TryParse(duration, now, zone, out var time))
         {
             throw CliException.Usage($"'{text}' is not a valid time.", "write '10 minutes ago', 14:05 or '2026-05-01 12:00'");

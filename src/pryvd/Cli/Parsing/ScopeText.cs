@@ -1,7 +1,8 @@
 namespace Pryvd.Cli.Parsing;
 
 /// <summary>
-/// Validates the syntax of a scope before the daemon is called. The daemon checks the group, node or component name.
+/// Validates the syntax of a variable's scope before the daemon is called. The group, node or component name in the scope is
+/// checked by the daemon.
 /// </summary>
 internal static class ScopeText
 {

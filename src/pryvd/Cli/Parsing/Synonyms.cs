@@ -7,8 +7,8 @@ namespace Pryvd.Cli.Parsing;
 internal static class Synonyms
 {
     /// <summary>
-    /// Command aliases. Each entry contains the words that the user types and the equivalent pryvd command. If the entry has a
-    /// second pryvd command, that command is used when the typed words are followed by an argument.
+    /// Command aliases. Each entry maps the words that the user types to the equivalent pryvd command. An entry can name a second
+    /// pryvd command, which is used instead if an argument follows the typed words.
     /// </summary>
     private static readonly (string Typed, string Meant, string? WithArgument)[] Translations =
     [

@@ -48,7 +48,10 @@ internal static class VarText
         return assignments;
     }
 
-    /// <summary>Parses the variables of init, join and commission into a map from key to JSON text.</summary>
+    /// <summary>
+    /// Parses the variables that are given to the init, join and commission commands. Returns a map from each key to its value as
+    /// JSON text.
+    /// </summary>
     public static async Task<IReadOnlyDictionary<string, string>> ReadMap(
         string[]? pairs,
         Terminal terminal,
@@ -111,7 +114,7 @@ internal static class VarText
             ? throw CliException.Usage($"'{key}=@' names no file.", "to set the text '@', write it as JSON: 'key=\"@\"'")
             : await BoundedText.FromFile(path, MaxValueBytes, stop);
 
-    // Editors and echo append a newline that is not meant to be part of the value.
+    // Removes the final newline, which editors and 'echo' append but which is not meant to be part of the value.
     private static string WithoutLastNewline(string text)
     {
         if (text.EndsWith("\r\n", StringComparison.Ordinal))

@@ -5,14 +5,14 @@ namespace Pryvd.Cli.Setup;
 
 /// <summary>Lists the software that is missing on one machine, and installs it.</summary>
 /// <param name="Packages">Packages from the machine's own repositories.</param>
-/// <param name="Pryvd">Null if pryvd is already installed.</param>
+/// <param name="Pryvd">The pryvd package file to install, or null if pryvd is already installed.</param>
 /// <param name="UsesPodman">Whether podman is the container engine. If so, its socket must be enabled.</param>
 internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> Packages, PackageFile? Pryvd, bool UsesPodman)
 {
     /// <summary>
-    /// Shell code that starts each install script. It waits for any script left over from an interrupted setup, and defines a
-    /// function that redirects output to a log file. Without the redirect, a closed ssh connection would kill the package manager
-    /// halfway.
+    /// Shell code at the start of each install script. It first waits for any script left over from an interrupted setup. It then
+    /// defines a function that redirects output to a log file, because otherwise a closed ssh connection would kill the package
+    /// manager halfway.
     /// </summary>
     private const string Preamble = """
         exec 9>/run/pryvd-setup.lock
@@ -55,7 +55,8 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
     {
         if (Names.Any() && PackageManager == "apt-get")
         {
-            // Both commands may fail harmlessly: another apt may hold the lock, or one repository may be unreachable.
+            // Failures of dpkg and apt-get are ignored here, because they may be harmless: another apt process may hold the lock,
+            // or one repository may be unreachable.
             report("updating the package lists");
             const string prepare = "{ dpkg --force-confold --configure -a || true; apt-get update -q || true; } >>$log 2>&1 9>&-";
             await machine.RunAsync("update the package lists", Preamble + prepare);

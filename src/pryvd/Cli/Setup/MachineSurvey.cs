@@ -37,7 +37,7 @@ internal sealed class MachineSurvey
     private readonly ILookup<string, string> _facts;
     private readonly JsonNode? _status;
 
-    /// <param name="output">The output of <see cref="Script"/>, and a line with the key login_address.</param>
+    /// <param name="output">The output of <see cref="Script"/>, plus one KEY=VALUE line for the key login_address.</param>
     /// <param name="now">The time on the local machine when the script ran.</param>
     public MachineSurvey(string output, DateTimeOffset now)
     {
@@ -57,10 +57,12 @@ internal sealed class MachineSurvey
 
     public string Kernel => Fact("kernel");
 
-    /// <summary>Empty if the machine has another C library.</summary>
+    /// <summary>The version of glibc on the machine. Empty if the machine uses another C library.</summary>
     public string Glibc => Fact("glibc");
 
-    /// <summary>Positive if the machine's clock is ahead.</summary>
+    /// <summary>
+    /// The difference between the machine's clock and the local clock. Positive if the machine's clock is ahead.
+    /// </summary>
     public TimeSpan ClockOffset { get; }
 
     public long FreeBytes => Number("free_kib") * 1024;
@@ -78,7 +80,7 @@ internal sealed class MachineSurvey
                 .Distinct(),
         ];
 
-    /// <summary>Null if the machine has no supported package manager.</summary>
+    /// <summary>The machine's package manager, or null if it has no supported one.</summary>
     public string? PackageManager => Array.Find(["apt-get", "dnf", "zypper"], Has);
 
     public bool IsPeerPortTaken => Fact("peer_port") == "taken";
@@ -90,7 +92,9 @@ internal sealed class MachineSurvey
     /// <summary>Whether a node identity is stored on the machine, even if its daemon is not running.</summary>
     public bool HasIdentity => Fact("identity") == "present";
 
-    /// <summary>Empty if the machine is in no cluster, or its daemon is not running.</summary>
+    /// <summary>
+    /// The id of the cluster that the machine belongs to. Empty if the machine is in no cluster, or its daemon is not running.
+    /// </summary>
     public string ClusterId => Status("cluster_id");
 
     public string ClusterName => Status("cluster");

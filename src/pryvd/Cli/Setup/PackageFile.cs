@@ -23,8 +23,8 @@ internal sealed partial record PackageFile(string Path)
         };
 
     /// <summary>
-    /// Returns the given package files. If none are given, returns the packages built by make, newest first. These are searched
-    /// for in the current folder, its 'out' subfolder, and the 'out' folder of this program's source tree.
+    /// Returns the given package files. If none are given, returns the packages built by make, newest first. Built packages are
+    /// searched for in the current folder, its 'out' subfolder, and the 'out' folder of this program's source tree.
     /// </summary>
     /// <exception cref="CliException">A given file does not exist or is not a package.</exception>
     public static IReadOnlyList<PackageFile> Find(IReadOnlyList<string> named)

@@ -7,9 +7,9 @@ namespace Pryvd.Cli.Setup;
 internal static class PeerPortCheck
 {
     /// <summary>
-    /// Script that listens on the peer port until its standard input closes. A listener is needed because an unused port cannot
-    /// be told apart from a firewall that rejects connections. If the daemon already listens on the port, the script exits and
-    /// the daemon accepts the test connections.
+    /// A script that listens on the cluster's peer port until its standard input closes. Without a listener, the test could not
+    /// distinguish an unused port from a firewall that rejects connections. If the daemon already listens on the port, the script
+    /// exits and the daemon accepts the test connections.
     /// </summary>
     private static readonly string Listener = $"""
         systemd-socket-activate --accept --listen=0.0.0.0:{DaemonOptions.DefaultPeerPort} /bin/true >/dev/null 2>&1 &

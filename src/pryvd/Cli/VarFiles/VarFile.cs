@@ -30,7 +30,7 @@ internal static class VarFile
     /// <summary>Writes the variables in sorted order, so that two exports of the same state are identical.</summary>
     public static string Write(IEnumerable<Var> vars) => VarFileWriter.Write(vars);
 
-    /// <summary>Whether a value is the placeholder (***) for a hidden secret, and not a real value.</summary>
+    /// <summary>Whether a value is the placeholder (***) that stands for a hidden secret.</summary>
     public static bool IsMask(JsonNode? value) =>
         value is JsonValue text && text.TryGetValue<string>(out var shown) && shown == Mask;
 }

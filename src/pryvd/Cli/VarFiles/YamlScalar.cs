@@ -8,8 +8,8 @@ namespace Pryvd.Cli.VarFiles;
 
 /// <summary>
 /// Interprets YAML scalars. YAML 1.1 and 1.2 parsers disagree about many unquoted values (01234, 1_000, 0o17, 1e3, no). A value
-/// is therefore read as a number or boolean only if all parsers agree on it. A number must also survive conversion to JSON as
-/// written. Everything else is a string.
+/// is therefore read as a number or boolean only if all parsers agree on it. A number must also keep its exact spelling when
+/// converted to JSON. Everything else is a string.
 /// </summary>
 internal static partial class YamlScalar
 {

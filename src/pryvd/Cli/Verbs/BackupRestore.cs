@@ -130,7 +130,9 @@ internal static class BackupRestore
         });
     }
 
-    /// <summary>Whether the target is a folder on this machine while the cluster is reached over ssh.</summary>
+    /// <summary>
+    /// Whether the restore target is a folder on this machine, although the CLI is connected to a remote cluster over ssh.
+    /// </summary>
     private static async Task<bool> IsLocalFolderAsync(Call call, string? target, BackupLocationOptions location)
     {
         if (target is null || location.ExplicitLocation(call) is not null || call.Daemon.Host is null)
@@ -142,7 +144,7 @@ internal static class BackupRestore
         return reply.Nodes.All(node => node.Name != target);
     }
 
-    /// <summary>Starts the job and follows it unless detached.</summary>
+    /// <summary>Starts the restore job and shows its progress, unless the user asked not to wait.</summary>
     public static async Task<int> StartAsync(
         Call call,
         StoredBackup copy,
@@ -245,7 +247,8 @@ internal static class BackupRestore
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // Until 0.6: a 0.3 daemon cannot record downloads in the audit log, so the download proceeds without a record.
+            // A daemon of release 0.3 cannot record downloads in the audit log, so continue without a record. Until 0.6: this
+            // case is needed only for such daemons.
         }
     }
 }

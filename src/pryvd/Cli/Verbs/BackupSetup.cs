@@ -162,7 +162,8 @@ internal static class BackupSetup
     }
 
     /// <summary>
-    /// Rejects a node's folder as the location if the SFTP server is missing, because other nodes could not store backups there.
+    /// Rejects a folder on one node as the backup location if no SFTP server is installed. The other nodes need SFTP to store
+    /// their backups in that folder.
     /// </summary>
     private static async Task RequireServerAsync(Call call, string to)
     {
@@ -293,9 +294,9 @@ internal static class BackupSetup
         };
 
     /// <summary>
-    /// Returns the retention policy to use. If backups are already configured without a policy, no default is added.
+    /// Returns the retention policy to use. The default policy is not applied if backups are already configured without one.
     /// </summary>
-    /// <returns>Empty to retain all backups.</returns>
+    /// <returns>The retention policy, or an empty string to retain all backups.</returns>
     private static string RetentionOf(string? option, IReadOnlyDictionary<string, string> current) =>
         option == All
             ? ""
@@ -303,8 +304,10 @@ internal static class BackupSetup
                 ?? current.GetValueOrDefault(BackupSettings.KeepKey)
                 ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultKeep);
 
-    /// <summary>Returns the schedule to use. If backups are already configured without a schedule, no default is added.</summary>
-    /// <returns>Empty for no automatic backups.</returns>
+    /// <summary>
+    /// Returns the backup schedule to use. The default schedule is not applied if backups are already configured without one.
+    /// </summary>
+    /// <returns>The schedule, or an empty string if automatic backups are disabled.</returns>
     private static string ScheduleOf(string? option, IReadOnlyDictionary<string, string> current) =>
         option == None
             ? ""

@@ -6,7 +6,9 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The helper process that a node starts while it updates the standby of one of its instances.</summary>
+/// <summary>
+/// The command for the helper process that a node starts when it refreshes the standby copy of an instance's data.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal static class ChangedBlocksVerb
 {

@@ -142,8 +142,8 @@ internal static class ComponentImport
         components.Select((component, i) => (i > 0 ? "---\n" : "") + component.Yaml.TrimEnd('\n'));
 
     /// <summary>
-    /// Reads the input files. Several units are joined into one text, as 'systemctl cat' prints them. Of several compose files,
-    /// the first is read and the others are returned as overrides.
+    /// Reads the input files. Several systemd unit files are joined into one text, as 'systemctl cat' prints them. If several
+    /// compose files are given, the first is read and the paths of the others are returned as override files.
     /// </summary>
     private static async Task<(string Path, string Text, string[] Others)> Text(Call call, string[] paths)
     {

@@ -65,8 +65,8 @@ internal static class ComponentRestore
         var reply = await new CopyListing(call).OnNodesAsync(instance.Split('/')[0], measure: false);
         var retired = CopyCodes.Format(CopyRole.Retired);
 
-        // A restore keeps the previous data of every replica. Choose the oldest of these copies, which is the primary's, because
-        // the followers are emptied after the primary.
+        // The restore job keeps a copy of the data that it replaced, one for each replica. Choose the oldest copy. That copy
+        // belongs to the primary replica, because the primary's data is replaced before the followers are emptied.
         if (reply.Copies.Where(copy => copy.Job == job && copy.Role == retired).MinBy(copy => copy.TimeMs) is { } previous)
         {
             Report.Note(call.Terminal, $"'pryvd data restore {previous.Id}' undoes the restore of {instance}.");

@@ -60,8 +60,8 @@ internal static class ComponentRollback
                     ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes))
                     : [];
 
-            // Apply the previous version without waiting for it to become healthy. That version may fail until its data has been
-            // restored too.
+            // Apply the previous component version without waiting for it to become healthy. It may keep failing until the data
+            // from before the update has been restored too.
             await new ApplyFlow(call, ComponentFiles.None, previous).Run(
                 call.Value(yes),
                 call.Value(detach) || restorable.Count > 0,

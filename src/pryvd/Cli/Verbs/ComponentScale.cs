@@ -40,7 +40,8 @@ internal static class ComponentScale
         {
             _ = TryRead(call.Value(target), out var scaled, out var count);
 
-            // The target is a component or a part. An instance id is passed on unchanged, and the daemon rejects it with a hint.
+            // The user can scale a whole component or one of its services (parts). An instance id is not a valid target, but is
+            // sent anyway so that the daemon rejects it with a hint.
             var isPart = scaled.Contains('/', StringComparison.Ordinal) && !InstanceId.TryParse(scaled, out _);
             var name = isPart ? scaled.Split('/')[0] : scaled;
             if (!isPart && SpecOf(await ComponentChange.Get(call, name)) is { } spec && EmptyDataWarning(spec, count) is { } what)

@@ -104,7 +104,7 @@ internal static class ComponentShow
         });
     }
 
-    /// <summary>Prints the standbys to which instances can fail over.</summary>
+    /// <summary>Prints the standby copies of the instances' data, to which the instances can fail over.</summary>
     private static void PrintStandbys(Call call, Component component)
     {
         var withStandby = component.Instances.Where(instance => instance.Standby is not null).ToList();

@@ -91,8 +91,9 @@ internal static class ComponentTrigger
         {
             var instances = now.Values.SelectMany(component => component.Instances).ToList();
 
-            // A new execution is recognized by a start time that differs from the previous one. It need not be later, because the
-            // cluster clock may have been set back. There may be no new execution at all if the component was stopped.
+            // Detect that the triggered execution has begun by a change in the instance's last start time. The new time is not
+            // necessarily later, because the cluster clock may have been set back. The execution may never begin if the component
+            // was stopped.
             foreach (
                 var instance in instances.Where(instance =>
                     pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last
@@ -107,8 +108,9 @@ internal static class ComponentTrigger
                 );
             }
 
-            // Instances that have exited do not count as stuck, because they are retried only a limited number of times. An
-            // instance that cannot start does count, because it is retried until an operator fixes the cause.
+            // Look only for instances that could block this command forever. An instance that has exited cannot, because it is
+            // retried only a limited number of times. An instance that fails to start can, because it is retried until an
+            // operator fixes the cause.
             var remaining = instances.FindAll(instance => pending.ContainsKey(instance.Id));
             stuck.Update(remaining.FindAll(instance => !ComponentFormatter.HasExited(instance)));
             if (pending.Count == 0)

@@ -93,6 +93,9 @@ internal static class DataDelete
     }
 
     /// <summary>The confirmations given for a deletion.</summary>
-    /// <param name="AcceptsLoss">True with --accept-loss, or if an interactive prompt shows the data-loss warning.</param>
+    /// <param name="AcceptsLoss">
+    /// Whether the user accepts losing data. True if --accept-loss is given, or if the interactive prompt includes the data-loss
+    /// warning.
+    /// </param>
     private sealed record Consent(bool Yes, bool AcceptsLoss);
 }

@@ -77,8 +77,8 @@ internal static class DataRestore
             );
         }
 
-        // A restore job needs the marker file that identifies a folder as an instance's data. A folder without that file is
-        // instead adopted directly as the instance's data folder.
+        // A restore job can only use a folder that contains the metadata file identifying it as an instance's data. If that file
+        // is missing, make the folder the instance's data folder directly, without a job.
         if (!copy.HasMarker && copy.Tree.Length == 0)
         {
             var adoption = new DecideDataRequest

@@ -7,8 +7,8 @@ using Pryvd.Guard;
 namespace Pryvd.Cli.Verbs;
 
 /// <summary>
-/// Defines the 'guard' command, but only for help and usage errors. A valid 'guard' command line is handled at program start,
-/// before the parser is built.
+/// Defines the 'guard' command, which runs the process that supervises the instances. This definition is used only for help and
+/// usage errors, because a valid 'guard' command line is handled at program start, before the parser is built.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class GuardVerb

@@ -73,7 +73,7 @@ internal static class LogsVerb
                 throw CliException.Usage("--until and -f cannot be combined.", "omit one of the two options");
             }
 
-            // A name such as wiki/db selects that part in all instances.
+            // A name such as wiki/db selects the service (part) db in all instances of the component wiki.
             named = call.Value(part) is { Length: > 0 } name ? $"{named}/{name}" : named;
             var selection =
                 named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _)

@@ -48,7 +48,7 @@ internal static class NodeTag
         });
     }
 
-    /// <summary>Lists the instances that stay on a node that is no longer a worker. Empty if there are none.</summary>
+    /// <summary>Lists the instances that remain on a node after it lost the worker role. Empty if there are none.</summary>
     private static async Task<string> RemainingInstancesText(Call call, string node)
     {
         try

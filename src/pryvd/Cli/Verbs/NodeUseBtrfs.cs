@@ -85,7 +85,7 @@ internal static class NodeUseBtrfs
         });
     }
 
-    /// <returns>The size of the image file, or 0 if a disk is used.</returns>
+    /// <returns>The size of the Btrfs image file to create, or 0 if a disk device is used instead.</returns>
     private static long ReadSize(string? device, string? size)
     {
         if (string.IsNullOrEmpty(device) == (size is null))

@@ -8,7 +8,9 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The helper process that a node starts to copy the data of a running instance for a clone.</summary>
+/// <summary>
+/// The command for the helper process that a node starts to copy a running instance's data when the component is cloned.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal static class SnapshotHomeVerb
 {

@@ -6,7 +6,9 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The helper process that a node starts after the migration of a compose project to pryvd was interrupted.</summary>
+/// <summary>
+/// The command for the helper process that a node starts after the migration of a compose project to pryvd was interrupted.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal static class TakeOverEndVerb
 {

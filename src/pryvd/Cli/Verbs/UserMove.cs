@@ -9,8 +9,8 @@ namespace Pryvd.Cli.Verbs;
 internal static class UserMove
 {
     /// <summary>
-    /// The step of a move job from which the user belongs to the new instance. The CLI stops waiting at this step, because the
-    /// job only has to delete the user's data from the old instance.
+    /// The step of a user move job at which the user's data is already on the new instance. The CLI stops waiting at this step,
+    /// because the rest of the job only deletes the data from the old instance.
     /// </summary>
     private const string MovedStep = "keep";
 

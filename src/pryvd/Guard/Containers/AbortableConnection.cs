@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>A connection to the engine that any thread can abort, even before it is established.</summary>
+/// <summary>A connection to the container engine. Any thread can abort the connection, even before it is established.</summary>
 internal sealed class AbortableConnection
 {
     private readonly Lock _gate = new();

@@ -13,8 +13,8 @@ internal sealed class CommandProcesses
     private const int ReapTimeoutMs = 2_000;
 
     /// <summary>
-    /// How long child processes get to handle a signal. After this time their parent is signalled too, even though the signal
-    /// terminates it.
+    /// How long child processes get to handle a signal. After this time their parent process is signalled too, even if the
+    /// children are still running.
     /// </summary>
     private const int CleanupTimeoutMs = 60_000;
 
@@ -53,8 +53,8 @@ internal sealed class CommandProcesses
         }
     }
 
-    // Signals the processes on a dedicated thread, so that ptrace releases all traced processes when the thread ends. If the
-    // signal is SIGKILL, the guard waits for this thread before it exits.
+    // Signals the processes on a dedicated thread, because the kernel releases all processes traced with ptrace when the tracing
+    // thread ends. If the signal is SIGKILL, the guard process waits for this thread before it exits.
     private static Thread? Start(List<int> roots, int signal)
     {
         if (roots.Count == 0)
@@ -110,8 +110,9 @@ internal sealed class CommandProcesses
     }
 
     /// <summary>
-    /// Terminates a process after its children. The process is stepped one system call at a time with ptrace, because a shell
-    /// would otherwise start its next command as soon as a child exits. If ptrace is forbidden, the process is polled instead.
+    /// Terminates a process after its children have exited. Meanwhile ptrace lets the process advance only one system call at a
+    /// time, so that a shell cannot start its next command when a child exits. If ptrace is forbidden, the process is polled
+    /// instead.
     /// </summary>
     private void End(int pid, int depth)
     {

@@ -4,10 +4,10 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// The container of an instance. The container name is the same for every start, so the engine prevents the instance from running
-/// twice.
+/// The container of an instance. The container name is the same for every start, so the container engine prevents the instance
+/// from running twice.
 /// </summary>
-/// <param name="guard">The id of this guard.</param>
+/// <param name="guard">The id of the guard process that owns the container.</param>
 /// <param name="network">Name of the instance's network, or empty if it has none.</param>
 internal sealed class Container(Engine engine, string name, string guard = "", string network = "")
 {
@@ -30,7 +30,10 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
     /// <summary>Creates and starts the container, after removing any earlier container with the same name.</summary>
     /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
-    /// <param name="isWanted">Whether the container may still start. The lease may expire while the engine creates it.</param>
+    /// <param name="isWanted">
+    /// Returns whether the container may still start. The instance's lease may expire while the container engine creates the
+    /// container.
+    /// </param>
     /// <returns>The pid of the main process, or 0 if it has already exited.</returns>
     /// <exception cref="EngineException">The container was not started.</exception>
     /// <exception cref="EngineUnresponsiveException">The container may be running, or may still start.</exception>
@@ -84,7 +87,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     }
 
     /// <summary>
-    /// Removes the container, even if it is running. A container that does not belong to this guard is left alone.
+    /// Removes the container, even if it is running. A container that this guard process does not own is left alone.
     /// </summary>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Remove()

@@ -32,8 +32,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     private bool HasTerminal => request.Terminal is not null;
 
     /// <summary>
-    /// Whether the container engine may still start the command or may still be running it. Valid after <see cref="Run"/> has
-    /// returned.
+    /// Whether the command's outcome is unknown, because the container engine may still start it or may still be running it.
+    /// Valid after <see cref="Run"/> has returned.
     /// </summary>
     public bool IsInDoubt => _pendingExecId.Length > 0;
 
@@ -137,8 +137,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
                 return true;
             }
 
-            // Fall back to the pid that the engine reports, because the guard may lack permission to read the environment of
-            // other users' processes.
+            // If no process was found by its environment, use the pid that the container engine reports. The guard process may
+            // lack permission to read the environment of other users' processes.
             if (!Kill() && exec.GetProperty("Pid").GetInt32() is > 0 and var pid)
             {
                 _ = Sys.Kill(pid, PosixSignals.Kill);

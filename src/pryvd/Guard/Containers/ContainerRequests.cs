@@ -8,7 +8,8 @@ namespace Pryvd.Guard.Containers;
 internal static class ContainerRequests
 {
     /// <summary>
-    /// The container label that stores the id of the owning guard. Containers without this label are never modified.
+    /// The container label that stores the id of the guard process that owns the container. Containers without this label are
+    /// never modified.
     /// </summary>
     public const string Label = "pryvd.guard";
 
@@ -22,7 +23,7 @@ internal static class ContainerRequests
     private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
 
     /// <summary>Builds the JSON request that creates the container.</summary>
-    /// <param name="guard">The id of this guard.</param>
+    /// <param name="guard">The id of the guard process that owns the container.</param>
     /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
     /// <param name="network">The network that the instance's containers share, or null.</param>
     /// <param name="name">The name of that network.</param>
@@ -104,9 +105,9 @@ internal static class ContainerRequests
         );
 
     /// <summary>
-    /// Returns the size of each of the container engine's two log files. The files are large, because the engine may lose lines
-    /// when it rotates a file. Together they are as large as the instance's log. A minimum size protects against short bursts of
-    /// output.
+    /// Returns the size limit for each of the two log files that the container engine keeps for a container. Together they are as
+    /// large as the instance's own log, because the engine may lose lines whenever it rotates a file. A minimum size leaves room
+    /// for short bursts of output.
     /// </summary>
     private static long LogBytes(GuardOrder request) =>
         Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
@@ -133,7 +134,8 @@ internal static class ContainerRequests
                 ]),
 
             // Use the older Binds syntax, because only that syntax supports SELinux labels. The option Z makes a folder private
-            // to one container. The parts of an instance use the option z instead, because they may share a folder.
+            // to one container. An instance with several containers uses the option z instead, because its containers may share a
+            // folder.
             ["Binds"] = hasSeLinux
                 ? StringArray(
                     request.Mounts.Select(mount =>

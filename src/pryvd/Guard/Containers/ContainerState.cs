@@ -6,7 +6,9 @@ namespace Pryvd.Guard.Containers;
 /// <param name="Status">The status as the container engine names it, such as created, running, paused or exited.</param>
 /// <param name="Pid">Host pid of the main process, or 0 if there is none.</param>
 /// <param name="ExitCode">As in a shell: 128 plus the signal number if a signal killed the process.</param>
-/// <param name="Guard">The id of the guard that owns the container, or null if no guard does.</param>
+/// <param name="Guard">
+/// The id of the guard process that owns the container, or null if pryvd does not manage the container.
+/// </param>
 internal sealed record ContainerState(string Id, string Status, int Pid, int ExitCode, bool IsOutOfMemory, string? Guard)
 {
     /// <summary>The instance id from the container's label, if present.</summary>
@@ -24,7 +26,7 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     /// <summary>The main process has exited and its exit code is known.</summary>
     public bool HasExited => Status is "exited" or "dead";
 
-    /// <summary>According to the engine, the container has never run.</summary>
+    /// <summary>Whether the container engine reports that the container has never run.</summary>
     public bool IsNew => Status == "created";
 
     public bool IsPaused => Status == "paused";

@@ -5,11 +5,11 @@ namespace Pryvd.Guard.Containers;
 
 /// <summary>
 /// Supervises one container from its start to its removal. The supervisor has its own thread, so that a slow or hung container
-/// engine cannot block the guard.
+/// engine cannot block the guard process.
 /// </summary>
 /// <param name="log">Receives the container's output.</param>
-/// <param name="runs">The guard's process manager, which is notified of changes on the guard's main thread.</param>
-/// <param name="inbox">The queue through which other threads pass work to the guard's main thread.</param>
+/// <param name="runs">The manager of all supervised processes. It is notified of changes on the main thread.</param>
+/// <param name="inbox">The queue through which other threads pass actions to the main thread of the guard process.</param>
 internal sealed class ContainerSupervisor(Run run, Container container, ContainerLog log, Runs runs, Inbox inbox)
 {
     private const int StackBytes = 256 << 10;
@@ -40,10 +40,10 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
             }
         });
 
-    /// <summary>Watches a container that an earlier guard has started.</summary>
+    /// <summary>Starts monitoring a container that a previous guard process started.</summary>
     public void Adopt(int pid) => StartThread(() => Watch(pid));
 
-    /// <summary>Removes a container left over from a previous guard or from before a reboot.</summary>
+    /// <summary>Removes a container left over from a previous guard process or from before a reboot.</summary>
     public void Discard() =>
         StartThread(() =>
         {
@@ -51,7 +51,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
             inbox.Invoke(() => runs.ContainerEnded(run, null));
         });
 
-    /// <summary>Called when the main process has exited.</summary>
+    /// <summary>Called when the container's main process has exited.</summary>
     public void ProcessEnded()
     {
         _hasEnded = true;
@@ -140,7 +140,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         _ = TryRemove();
     }
 
-    /// <summary>Removes the network that this container shared with the containers of the instance's other parts.</summary>
+    /// <summary>Removes the network that this container shared with the other containers of its instance.</summary>
     public void LeaveNetwork() =>
         new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
 

@@ -8,11 +8,11 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// The network that the containers of an instance share. The engine chooses the subnet unless the component specifies one. Each
-/// part has a fixed address, so that other parts can reach it by name across restarts. The names are written into each
-/// container's hosts file, so the engine's DNS server is not needed.
+/// The network that the containers of an instance share. The container engine chooses the subnet unless the component specifies
+/// one. Each container has a fixed address, so that the others can reach it by name across restarts. The names are written into
+/// each container's hosts file, so the engine's DNS server is not needed.
 /// </summary>
-/// <param name="guard">The id of this guard.</param>
+/// <param name="guard">The id of the guard process that owns the network.</param>
 internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 {
     /// <summary>
@@ -32,13 +32,15 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private const string ProjectLabel = "com.docker.compose.project";
 
-    // Ensures that two parts that start at the same time create only one network.
+    // Ensures that only one network is created when two containers of an instance start at the same time.
     private static readonly Lock _gate = new();
 
     // Number of containers that are about to join each network.
     private static readonly Dictionary<string, int> _joining = [];
 
-    /// <summary>Whether the network belongs to an isolated clone, and therefore has no route to the outside.</summary>
+    /// <summary>
+    /// Whether the network belongs to an isolated clone of a component. Such a network has no route to the outside.
+    /// </summary>
     public bool IsIsolated { get; init; }
 
     /// <summary>
@@ -65,8 +67,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     }
 
     /// <summary>Creates the network if it does not exist.</summary>
-    /// <returns>The network's name, the address of each part by name, and the address at which containers reach programs on the
-    /// node.</returns>
+    /// <returns>
+    /// The network's name, the address of each of the instance's services (parts) by name, and the address at which the
+    /// containers reach programs on the host.
+    /// </returns>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public (string Name, IReadOnlyDictionary<string, string> Parts, string Node) Ensure(GuardNetwork requested, string component)
     {
@@ -126,7 +130,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             );
     }
 
-    /// <summary>Finds or creates the network with the subnet that the parts' fixed addresses require.</summary>
+    /// <summary>
+    /// Finds or creates the network with the requested subnet, which contains the fixed addresses of the instance's containers.
+    /// </summary>
     private JsonElement WithRange(GuardNetwork requested, string component)
     {
         if (Find() is { } found)
@@ -136,8 +142,8 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
                 return found;
             }
 
-            // The network is left over from another version of the component. The engine refuses to delete it while a part of
-            // that version still runs.
+            // The network is left over from another version of the component, so delete it. The container engine refuses this
+            // while a container of that version still runs.
             engine.Delete($"/networks/{name}");
         }
 
@@ -183,9 +189,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     }
 
     /// <summary>
-    /// Whether the network belongs to the compose project that this component replaced, and contains no other containers. Such a
-    /// network is reused, because a second network cannot have the same subnet. Deleting it is not an option, because the project
-    /// needs it if the migration is rolled back.
+    /// Whether the network belongs to the compose project that this component replaced, and contains no unrelated containers.
+    /// Such a network is reused, because a second network cannot have the same subnet. It must not be deleted, because the
+    /// compose project needs it if the migration to pryvd is rolled back.
     /// </summary>
     private bool IsFromComposeProject(string project, JsonElement network, string range)
     {

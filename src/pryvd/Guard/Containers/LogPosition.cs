@@ -4,9 +4,9 @@ using System.Text;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// How far the output of a container has been copied: the timestamp of the last entry, and the number of entries copied with that
-/// timestamp. Docker reports nanoseconds, podman seconds. The position is saved in a file, so that the next guard can resume from
-/// it.
+/// Records how much of a container's output has been copied to the instance's log. The position is the timestamp of the last
+/// copied log entry, plus the number of copied entries with that timestamp. Docker's timestamps have nanosecond precision, and
+/// podman's have whole seconds. The position is saved in a file, so that copying can resume after the guard process restarts.
 /// </summary>
 internal sealed class LogPosition(string path, TimeProvider clock)
 {
@@ -21,10 +21,10 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     // Number of log entries to skip in the current read, because an earlier read has already copied them.
     private int _toSkip;
 
-    /// <summary>The 'since' value for the engine, in seconds since 1970.</summary>
+    /// <summary>The value of the 'since' parameter for the container engine's log request, in seconds since 1970.</summary>
     public long Since => _time.Length == 0 ? 0 : SecondOf(_time).ToUnixTimeSeconds();
 
-    /// <summary>Loads the position that an earlier guard saved.</summary>
+    /// <summary>Loads the log position that a previous guard process saved.</summary>
     public LogPosition Load()
     {
         if (
@@ -37,8 +37,8 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             (_time, _copiedAtTime) = (time, count);
         }
 
-        // Correct a saved timestamp that lies in the future by subtracting the time zone offset. Guards of release 0.2 saved
-        // podman's local times as if they were UTC.
+        // If the saved timestamp lies in the future, subtract the time zone offset. Release 0.2 saved podman's local times as if
+        // they were UTC.
         if (_time.Length == SecondCharacters && SecondOf(_time) > clock.GetUtcNow())
         {
             _time = Text(SecondOf(_time) - clock.LocalTimeZone.GetUtcOffset(clock.GetUtcNow()));
@@ -83,8 +83,9 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     }
 
     /// <summary>
-    /// Saves the position for the next guard. A failed save only causes duplicate log lines. The position has a fixed length and
-    /// is stored in a single write, so the file stays valid even if the guard is killed.
+    /// Saves the log position, so that copying can resume after the guard process restarts. A failed save only causes duplicate
+    /// log lines. The position has a fixed length and is stored in a single write, so the file stays valid even if the process is
+    /// killed.
     /// </summary>
     public void Save()
     {

@@ -17,7 +17,10 @@ internal static class NetworkSettings
 
     /// <param name="body">The create request.</param>
     /// <param name="network">The instance's network, or null for the host network.</param>
-    /// <param name="name">The name of that network. The container of each part is named NAME-PART.</param>
+    /// <param name="name">
+    /// The name of the instance's network. The instance's containers are named after it: the network name, a hyphen and the name
+    /// of the service (part).
+    /// </param>
     public static void Add(JsonObject body, GuardContainerOrder request, InstanceNetwork? network, string name)
     {
         var host = (JsonObject)body["HostConfig"]!;
@@ -39,8 +42,10 @@ internal static class NetworkSettings
     /// Removes generated hosts entries that the component's own settings override, as compose does. This is needed because the
     /// first entry in a container's hosts file wins.
     /// </summary>
-    /// <param name="body">The create request, with the hosts entries of the parts.</param>
-    /// <param name="settings">The component's own engine settings.</param>
+    /// <param name="body">
+    /// The request that creates the container, including the generated hosts entries for the instance's containers.
+    /// </param>
+    /// <param name="settings">The container settings that the component file passes directly to the container engine.</param>
     public static void RemoveOverriddenHosts(JsonObject body, JsonObject settings)
     {
         if (settings["HostConfig"]?["ExtraHosts"] is JsonArray own && body["HostConfig"]!["ExtraHosts"] is JsonArray names)

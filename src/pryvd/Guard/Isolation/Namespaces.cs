@@ -57,7 +57,8 @@ internal static class Namespaces
 
     /// <summary>Moves the calling thread into the given kinds of namespaces of another process.</summary>
     /// <returns>
-    /// False if the process has exited or shares one of these namespaces with the guard. Nothing is changed in that case.
+    /// False if the other process has exited, or already shares one of these namespaces with the guard process. Nothing is
+    /// changed in that case.
     /// </returns>
     /// <exception cref="GuardException">The kernel refused to enter the namespaces.</exception>
     public static bool TryEnter(int pid, params string[] kinds)
@@ -94,8 +95,8 @@ internal static class Namespaces
     private static string PathOf(int pid, string kind) => string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/ns/{kind}");
 
     /// <summary>
-    /// Whether the namespace file refers to the guard's own namespace. The comparison uses /proc/self, which describes the main
-    /// thread, and the main thread never changes its namespaces.
+    /// Whether the namespace file refers to the original namespace of this process. The comparison uses /proc/self, which
+    /// describes the main thread, and the main thread never changes its namespaces.
     /// </summary>
     private static bool IsOwn(int file, string kind) =>
         new FileInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{file}")).LinkTarget

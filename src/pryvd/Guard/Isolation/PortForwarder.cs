@@ -11,7 +11,7 @@ namespace Pryvd.Guard.Isolation;
 /// listens on it, so that a TCP health check is accurate. Only clients on this node are accepted, because the program sees every
 /// client as local and may trust it.
 /// </summary>
-/// <param name="pid">The main process of the program.</param>
+/// <param name="pid">The pid of the isolated program's main process.</param>
 internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forwarding, GuardLog log)
 {
     private const int MaxConnections = 200;
@@ -81,7 +81,7 @@ internal sealed class PortForwarder(RunKey key, int pid, GuardForwarding forward
         }
         catch (IOException)
         {
-            // The program has just exited.
+            // The isolated program has just exited.
             return [];
         }
     }

@@ -6,7 +6,7 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Isolation;
 
 /// <summary>
-/// Builds the file system for those processes of an isolated clone that run outside containers. The machine's files are
+/// Builds the file system view for an isolated clone of a component that runs without containers. The machine's files are
 /// read-only. The folders for sockets and temporary files are empty and private, and the data of other components is hidden.
 /// </summary>
 internal static class PrivateMounts

@@ -4,9 +4,9 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Isolation;
 
 /// <summary>
-/// Starts those processes of an isolated clone that run outside containers. All programs, health checks and hooks of one instance
-/// share one set of Linux namespaces. The namespaces exist as long as any of these processes runs, so the guard does not need to
-/// track them.
+/// Starts the non-container processes of an isolated clone of a component. All programs, health checks and hooks of one instance
+/// share one set of Linux namespaces. The namespaces exist as long as any of these processes runs, so they need no separate
+/// cleanup.
 /// </summary>
 internal static class Sandbox
 {
@@ -14,7 +14,7 @@ internal static class Sandbox
     /// Calls a function that starts a process, in the namespaces of the instance. The caller is blocked meanwhile.
     /// </summary>
     /// <param name="isolation">The isolation settings, or null for a program that is not isolated.</param>
-    /// <param name="alive">All programs that the guard supervises and that are still running.</param>
+    /// <param name="alive">All running programs that the guard process supervises.</param>
     /// <returns>The result of the function.</returns>
     /// <exception cref="GuardException">The namespaces could not be entered, or the process could not be started.</exception>
     public static int Spawn(GuardIsolation? isolation, IEnumerable<Run> alive, Func<int> spawn)

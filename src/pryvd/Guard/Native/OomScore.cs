@@ -1,6 +1,8 @@
 namespace Pryvd.Guard.Native;
 
-/// <summary>Keeps child processes from inheriting the guard's protection from the OOM killer.</summary>
+/// <summary>
+/// Keeps child processes from inheriting the guard process's protection against the kernel's out-of-memory killer.
+/// </summary>
 internal static class OomScore
 {
     public static void Reset(int pid)

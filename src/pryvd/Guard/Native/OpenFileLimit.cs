@@ -13,7 +13,8 @@ internal static class OpenFileLimit
 
     /// <summary>
     /// Lowers the open-file limit of a short-lived command just after it has started. A wrapper process is not used, because it
-    /// would double the cost of a health check. On a busy machine the command may briefly run with the guard's limit.
+    /// would double the cost of a health check. On a busy machine the command may briefly run with the higher limit that it
+    /// inherited.
     /// </summary>
     public static void ApplyTo(int pid)
     {
@@ -25,8 +26,8 @@ internal static class OpenFileLimit
 
     /// <summary>
     /// The command prefix that lowers the open-file limit of an instance: prlimit (util-linux) sets its own limit and then
-    /// executes the program. A wrapper is needed because posix_spawn cannot set limits, and changing the guard's own limit would
-    /// affect all its threads. If prlimit is not installed, the program inherits the guard's limit.
+    /// executes the program. A wrapper is needed because posix_spawn cannot set limits, and changing the limit of this process
+    /// would affect all its threads. If prlimit is not installed, the program inherits the limit of this process.
     /// </summary>
     public static IReadOnlyList<string> WrapperCommand { get; } =
         _prlimitPaths.FirstOrDefault(File.Exists) is { } prlimit && Sys.GetLimits(NoFileResource, out var own) == 0

@@ -63,8 +63,8 @@ internal sealed class SpawnAction : IDisposable
         Require(SetFlags(_attributes, DefaultSignals | SignalMask | NewSession));
     }
 
-    // Closes all descriptors except stdin, stdout and stderr in the child. This matters only for descriptors that the guard
-    // inherited, because the guard's own are close-on-exec. The libc function requires glibc 2.34.
+    // Closes all descriptors except stdin, stdout and stderr in the child process. This matters only for descriptors that this
+    // process inherited, because the ones that it opens itself are close-on-exec. The libc function requires glibc 2.34.
     private void CloseOthers()
     {
         try

@@ -4,8 +4,8 @@ using System.Runtime.Versioning;
 namespace Pryvd.Guard.Native;
 
 /// <summary>
-/// The libc functions that the guard uses. Each returns -1 on failure and sets <see cref="Marshal.GetLastPInvokeError"/>. All
-/// file descriptors are opened close-on-exec, so that children do not inherit them.
+/// The libc functions that the guard process uses. Each returns -1 on failure and sets <see cref="Marshal.GetLastPInvokeError"/>.
+/// All file descriptors are opened close-on-exec, so that children do not inherit them.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class Sys
@@ -65,7 +65,7 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "prlimit", SetLastError = true)]
     public static extern int SetLimitsOf(int process, int resource, in Limits limits, nint old);
 
-    /// <summary>Checks whether the guard's user may access the file in this mode (1: execute).</summary>
+    /// <summary>Checks whether this process may access the file in the given mode. Mode 1 means execute.</summary>
     [DllImport(Library, EntryPoint = "access", SetLastError = true)]
     public static extern int Access([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int mode);
 

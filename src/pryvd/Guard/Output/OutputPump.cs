@@ -30,7 +30,7 @@ internal sealed class OutputPump : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Marks the start of a new process in the log.</summary>
+    /// <summary>Writes a separator line to the instance's log to show that a new process has started.</summary>
     public void BeginRun(LogDestination destination) =>
         Post(() =>
         {
@@ -73,8 +73,10 @@ internal sealed class OutputPump : IDisposable
     /// Writes lines that do not come through pipes, such as container output. Blocks until the lines are written, so that the
     /// caller cannot read output faster than the disk accepts it.
     /// </summary>
-    /// <param name="onWritten">Called right after the write. If the guard is killed before that, the lines may be written
-    /// twice.</param>
+    /// <param name="onWritten">
+    /// Called right after the lines are written. If the guard process is killed before this call, the lines may be written again
+    /// after its restart.
+    /// </param>
     public void Write(LogDestination destination, IReadOnlyList<OutputLine> lines, Action onWritten)
     {
         using var written = new ManualResetEventSlim();

@@ -4,9 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Pausing;
 
 /// <summary>
-/// Freezes all processes of an instance with SIGSTOP until they are thawed or the timeout expires. A dedicated thread ensures
-/// that nothing delays the thaw. The pids are first written to a file, so that a helper shell or the next guard can thaw the
-/// processes if the guard dies.
+/// Pauses all processes of an instance with SIGSTOP until the caller resumes them or the timeout expires. A dedicated thread
+/// ensures that nothing delays resuming them. The pids are first written to a file, so that a helper shell or a restarted guard
+/// process can resume the processes after a crash.
 /// </summary>
 /// <param name="file">The file to which the pids of the paused processes are written.</param>
 /// <param name="timeoutMs">Timeout, measured from when the first process is stopped.</param>
@@ -41,7 +41,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
 
     private int RemainingMs => _beganBootMs == 0 ? timeoutMs : (int)Math.Max(0, _beganBootMs + timeoutMs - BootClock.NowMs());
 
-    /// <summary>Thaws the processes. Callable from any thread.</summary>
+    /// <summary>Resumes the paused processes. Callable from any thread.</summary>
     /// <param name="abortReason">Why the processes are resumed early, or null if the caller asked to resume them.</param>
     public void End(string? abortReason = null)
     {
@@ -49,7 +49,9 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
         _end.Set();
     }
 
-    /// <summary>Freezes the processes and returns when they have been thawed, even after a failure.</summary>
+    /// <summary>
+    /// Pauses the processes and returns after they have been resumed. They are resumed even if an error occurs.
+    /// </summary>
     /// <param name="onFrozen">Called when all processes are stopped.</param>
     public void Run(Action onFrozen)
     {
@@ -78,7 +80,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
         }
     }
 
-    /// <summary>Thaws processes that a previous guard left frozen.</summary>
+    /// <summary>Resumes the processes that a previous guard process left paused.</summary>
     public static void ThawOrphans(IEnumerable<string> files)
     {
         foreach (var file in files)

@@ -5,7 +5,10 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>One connection to the guard's socket. It never blocks, and a caller that does not read its messages is disconnected.</summary>
+/// <summary>
+/// One client connection to the socket of the guard process. Its operations never block. A client that does not read its messages
+/// is disconnected.
+/// </summary>
 internal sealed class GuardCaller(int descriptor) : IDisposable
 {
     private const int MaxUnreadBytes = 4 << 20;

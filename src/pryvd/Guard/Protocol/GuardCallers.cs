@@ -3,8 +3,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Protocol;
 
 /// <summary>
-/// All connections to the guard. When the connection limit is reached, the oldest connection is closed, so that a new daemon can
-/// always connect.
+/// All client connections to the guard process. When the connection limit is reached, the oldest connection is closed, so that a
+/// new daemon can always connect.
 /// </summary>
 /// <param name="onDisconnected">Called for each caller that is disconnected.</param>
 internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> onDisconnected, GuardLog log) : IDisposable

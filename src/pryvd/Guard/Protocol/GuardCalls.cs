@@ -4,7 +4,7 @@ using Pryvd.Guard.Pausing;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>Executes the requests that arrive on the guard's socket.</summary>
+/// <summary>Executes the requests that clients send to the guard process.</summary>
 internal sealed class GuardCalls(
     Runs runs,
     CommandRuns commands,
@@ -39,7 +39,8 @@ internal sealed class GuardCalls(
         }
         catch (Exception failure)
         {
-            // Keep going, because the other requests of this batch must be answered too, and they may include lease renewals.
+            // Log the error and continue. The other requests that arrived with this one must still be answered, and they may
+            // include lease renewals.
             log.Log($"a request failed ({request.WhatCase}); the guard continues: {failure}");
             return new GuardReply
             {

@@ -3,7 +3,9 @@ using Google.Protobuf;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>The framing of messages on the guard's socket: a four-byte little-endian length, followed by the message.</summary>
+/// <summary>
+/// The framing of messages between the daemon and the guard process: a four-byte little-endian length, followed by the message.
+/// </summary>
 internal static class GuardFrames
 {
     public const int HeaderBytes = 4;
@@ -12,28 +14,29 @@ internal static class GuardFrames
     public const int MaxMessageBytes = 2 << 20;
 
     /// <summary>
-    /// The version of the guard protocol that this program implements. Each version adds fields to the previous one.
+    /// The version of the protocol between the daemon and the guard process that this build implements. Each version adds fields
+    /// to the previous one.
     /// </summary>
     public const int Version = 8;
 
     /// <summary>
-    /// The first protocol version in which the guard runs commands and stores the stop settings of each process. Until 0.6: the
-    /// guard of release 0.1 has version 1, and the guard of 0.2 has version 4.
+    /// The first protocol version in which the guard process runs short commands and stores the stop settings of each process.
+    /// Until 0.6: older guard processes must be supported. Release 0.1 uses protocol version 1, and release 0.2 uses version 4.
     /// </summary>
     public const int WithCommands = 2;
 
-    /// <summary>The first protocol version in which the guard starts containers and runs commands in them.</summary>
+    /// <summary>The first protocol version in which the guard process starts containers and runs commands in them.</summary>
     public const int WithContainers = 3;
 
     /// <summary>
-    /// The first protocol version in which the container engine executes commands for containers. An older guard runs these
-    /// commands with full privileges on the host.
+    /// The first protocol version in which commands for containers are executed through the container engine. An older guard
+    /// process runs these commands with full privileges on the host.
     /// </summary>
     public const int WithConfinement = 5;
 
     /// <summary>
-    /// The first protocol version that supports instances with several parts. It also supports granting Linux capabilities to
-    /// programs.
+    /// The first protocol version that supports instances made up of several programs (parts). It also supports granting Linux
+    /// capabilities to programs.
     /// </summary>
     public const int WithParts = 6;
 

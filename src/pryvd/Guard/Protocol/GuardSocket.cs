@@ -3,7 +3,10 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>The guard's listening socket, with mode 0600. It accepts only its own user and root.</summary>
+/// <summary>
+/// The listening socket of the guard process, with mode 0600. It accepts connections only from root and from the user that runs
+/// the process.
+/// </summary>
 internal sealed class GuardSocket : IDisposable
 {
     private const int UnixDomain = 1;

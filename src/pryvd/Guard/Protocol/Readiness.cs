@@ -4,7 +4,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>Reports the guard's state to systemd (sd_notify(3)). Does nothing if NOTIFY_SOCKET is not set.</summary>
+/// <summary>Reports the state of the guard process to systemd (sd_notify(3)). Does nothing if NOTIFY_SOCKET is not set.</summary>
 internal static class Readiness
 {
     private const string SocketVariable = "NOTIFY_SOCKET";
@@ -13,11 +13,12 @@ internal static class Readiness
     private const char AbstractPrefix = '@';
 
     /// <summary>
-    /// Tells systemd that the guard is ready, so that systemd starts the daemon only when it can connect to the guard.
+    /// Tells systemd that the guard process is ready. systemd starts the daemon only after this, so that the daemon can connect
+    /// immediately.
     /// </summary>
     public static void NotifyReady(GuardLog log) => Send(log, "READY=1");
 
-    /// <summary>Asks systemd to extend the guard's stop timeout.</summary>
+    /// <summary>Asks systemd to extend the stop timeout of the guard process.</summary>
     public static void Extend(GuardLog log, TimeSpan time) => Send(log, ServiceManager.ExtensionOf(time));
 
     private static void Send(GuardLog log, string text)

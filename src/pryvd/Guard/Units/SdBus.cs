@@ -3,7 +3,8 @@ using System.Runtime.InteropServices;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// The part of sd-bus, systemd's own D-Bus library, that the guard uses. It is installed wherever systemd is. All calls return a negative error number on failure.
+/// Bindings for the functions of sd-bus (systemd's D-Bus library) that the guard process uses. The library is installed wherever
+/// systemd is. All calls return a negative error number on failure.
 /// </summary>
 internal static class SdBus
 {

@@ -123,8 +123,7 @@ internal sealed class SystemBus : IDisposable
     private static string UnreachableMessage(string reason) =>
         $"systemd cannot be reached on this node: {reason}. Components with 'driver: systemd' need systemd as the machine's first process, and its bus (package dbus); or use 'driver: process'.";
 
-    // Classifies a D-Bus error by its name. The name is the only difference between a missing systemd, a timeout and a request
-    // that systemd rejected.
+    // Classifies a D-Bus error by its name. Only the name shows whether systemd is missing, timed out or rejected the request.
     private static BusRejection? RejectionOf(SdBus.BusError fault)
     {
         var name = Marshal.PtrToStringUTF8(fault.Name) ?? "";

@@ -4,7 +4,10 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Units;
 
-/// <summary>Starts units and reads their state. Each call may take seconds, so none is made on the guard's main thread.</summary>
+/// <summary>
+/// Starts systemd units and reads their state. Each call may take seconds, so none is made on the main thread of the guard
+/// process.
+/// </summary>
 internal sealed class Systemd(GuardFolder folder)
 {
     private const int StartTimeoutMs = 5_000;
@@ -17,8 +20,8 @@ internal sealed class Systemd(GuardFolder folder)
     public string NameOf(RunKey key) => _names.Unit(key.Component, key.Ordinal);
 
     /// <summary>
-    /// Starts a unit and waits until its program runs or has exited. A unit with custom settings is started without waiting. The
-    /// exception is a unit with a lease, because the lease must be enforced from the start.
+    /// Starts a systemd unit and waits until its program runs or has exited. Does not wait for a unit with custom settings,
+    /// unless the unit has a lease, which must be enforced from the start.
     /// </summary>
     /// <returns>The pid of the main process, or 0 if the unit starts asynchronously.</returns>
     /// <exception cref="GuardException">The unit could not be started and has been cleaned up.</exception>
@@ -167,9 +170,9 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // Starts the unit, retrying while an old unit has the same name. An old unit that has exited is unloaded. An old unit that
-    // still runs in this guard's systemd slice is left over from an unconfirmed start, and is terminated. Any other old unit does
-    // not belong to this guard, and the start fails.
+    // Starts the systemd unit, retrying while an old unit has the same name. An old unit that has exited is unloaded. An old unit
+    // that still runs in this guard process's systemd slice is left over from a start that systemd never confirmed, and is
+    // terminated. Any other old unit does not belong to this guard process, so the start fails.
     private void StartReplacingLeftovers(SystemBus bus, string unit, long deadline, Func<BusRejection?> start)
     {
         while (start() is { } rejection)

@@ -29,8 +29,8 @@ internal static class UnitDropIn
         request.Settings.Any(line => line.StartsWith(SystemdSettings.Stop + "=", StringComparison.Ordinal));
 
     /// <summary>
-    /// Writes the drop-in file, which must exist before systemd loads the unit. If the request has no custom settings, a drop-in
-    /// file that the guard wrote earlier is removed.
+    /// Writes the drop-in file, which must exist before systemd loads the unit. If the request has no custom settings, any
+    /// drop-in file that pryvd wrote earlier is removed.
     /// </summary>
     /// <exception cref="GuardException">The file cannot be written.</exception>
     public static void Write(string unit, GuardUnitOrder request)
@@ -53,7 +53,7 @@ internal static class UnitDropIn
         }
     }
 
-    /// <summary>Removes the guard's drop-in. Other drop-ins are kept.</summary>
+    /// <summary>Removes the systemd drop-in file that pryvd wrote for the unit. Other drop-in files are kept.</summary>
     public static void Remove(string unit)
     {
         var folder = FolderOf(unit);

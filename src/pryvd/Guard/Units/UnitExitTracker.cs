@@ -4,16 +4,18 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Tracks systemd units whose main process has exited. systemd reports the exit status only after all processes of the unit have
-/// exited. Only <see cref="UnitWatch"/> uses this class directly, but it also passes on other threads' questions about units
-/// whose start was never confirmed.
+/// Tracks systemd units whose main process has exited, until systemd reports their exit status. systemd does so only after all
+/// processes of the unit have exited. Only <see cref="UnitWatch"/> calls this class. Its calls about units whose start was never
+/// confirmed may come from other threads.
 /// </summary>
 internal sealed class UnitExitTracker(GuardLog log)
 {
     private const int MinBackoffMs = 10;
     private const int MaxBackoffMs = 1_000;
 
-    /// <summary>After this time, systemd is assumed to have missed the exit of the main process.</summary>
+    /// <summary>
+    /// If systemd has not noticed the exit of a unit's main process after this time, it is assumed to have missed the exit.
+    /// </summary>
     private const int MissedMs = 1_000;
 
     private readonly Dictionary<RunKey, PendingExit> _pending = [];
@@ -43,7 +45,10 @@ internal sealed class UnitExitTracker(GuardLog log)
     public void Add(Run run, FenceCause killed, long endedBootMs) =>
         _pending[run.Key] = new PendingExit(run, killed, endedBootMs);
 
-    /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
+    /// <summary>
+    /// Records that systemd did not confirm the start of a unit, so the unit may or may not be running. The unit is terminated as
+    /// soon as systemd responds.
+    /// </summary>
     public void MarkInDoubt(string unit)
     {
         lock (_inDoubtLock)
@@ -55,8 +60,8 @@ internal sealed class UnitExitTracker(GuardLog log)
     /// <summary>Whether a unit recorded by <see cref="MarkInDoubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit)
     {
-        // If the lock is held, another thread is asking systemd to stop such units, so assume that this unit may still be
-        // running.
+        // If the lock is held, another thread is still asking systemd to stop the units whose start was never confirmed. Assume
+        // that this unit may still be running.
         if (!_inDoubtLock.TryEnter())
         {
             return true;
@@ -132,8 +137,8 @@ internal sealed class UnitExitTracker(GuardLog log)
 
     private void TerminateInDoubt(long now)
     {
-        // Hold the lock so that no unit can be started while unconfirmed units are being terminated. A newly started unit with
-        // the same name would be terminated by mistake.
+        // Hold the lock, so that no unit starts while the units with an unconfirmed start are being terminated. A newly started
+        // unit with the same name would be terminated by mistake.
         lock (_inDoubtLock)
         {
             if (_inDoubt.Count > 0 && now >= _nextInDoubtCheckBootMs)

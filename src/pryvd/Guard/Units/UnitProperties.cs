@@ -9,9 +9,9 @@ internal static class UnitProperties
 {
     private const long MicrosecondsPerMs = 1_000;
 
-    // The name of the guard's systemd unit. Instance units are ordered before it, so at shutdown systemd stops the guard first.
-    // The guard then stops each instance as its component file specifies. systemd stops any remaining units afterwards, while the
-    // network is still up.
+    // The systemd unit of the guard process, which supervises the instances. Instance units are ordered before this unit, so at
+    // shutdown systemd stops the guard process first. That process then stops each instance as its component file specifies.
+    // systemd stops any remaining units afterwards, while the network is still up.
     private const string GuardUnit = "pryvd-guard.service";
 
     private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
@@ -25,7 +25,7 @@ internal static class UnitProperties
 
     /// <param name="message">The message to which the property list is appended.</param>
     /// <param name="environment">Path of the environment file.</param>
-    /// <param name="slice">The slice of all instances of this guard.</param>
+    /// <param name="slice">The systemd slice that contains all instances of this node.</param>
     public static void Append(BusMessage message, GuardUnitOrder unit, RunKey key, string environment, string slice)
     {
         var request = unit.Order;
@@ -92,9 +92,9 @@ internal static class UnitProperties
                 v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}")))
             );
 
-    // Appends the unit's stop settings. The unit stays loaded after it exits, so that a later guard can read its exit status. The
-    // signal and timeout apply only to leftover processes and manual stops. When the agent requests a stop, the guard sends the
-    // signals itself.
+    // Appends the systemd unit's stop settings. The unit stays loaded after it exits, so that its exit status can still be read
+    // after the guard process restarts. The signal and timeout apply only to leftover processes and manual stops. When the daemon
+    // requests a stop, the guard process sends the signals itself.
     private static void AppendStopSettings(BusMessage list, GuardUnitOrder unit) =>
         list.Property("RemainAfterExit", "b", v => v.Flag(true))
             .Property("KillMode", "s", v => v.Text("control-group"))

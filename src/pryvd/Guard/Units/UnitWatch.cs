@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Polls systemd for the state of units on a dedicated thread, so that the rest of the guard, especially lease enforcement, never
-/// waits for systemd. The callbacks run on the polling thread.
+/// Polls systemd for the state of units on a dedicated thread, so that other threads never wait for systemd. This matters most
+/// for the thread that enforces leases. The callbacks run on the polling thread.
 /// </summary>
 internal sealed class UnitWatch
 {
@@ -39,7 +39,10 @@ internal sealed class UnitWatch
         Post(() => _ended.Add(run, killed, now));
     }
 
-    /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
+    /// <summary>
+    /// Records that systemd did not confirm the start of a unit, so the unit may or may not be running. The unit is terminated as
+    /// soon as systemd responds.
+    /// </summary>
     public void MarkInDoubt(string unit)
     {
         // Record the unit directly instead of queueing the work for the polling thread. The next start request may arrive while

@@ -8,7 +8,10 @@ namespace Pryvd.Model.Alerts;
 /// <param name="Meaning">One sentence for the table in docs/alerts.md.</param>
 /// <param name="Effect">One sentence on the effect for users. <c>{name}</c> is replaced by the name of the affected object, and
 /// <c>{component}</c> by the first segment of that name.</param>
-/// <param name="Command">The suggested next command, with the same placeholders. It must never discard data.</param>
+/// <param name="Command">
+/// The command that the operator should run next. It may contain the placeholders <c>{name}</c> and <c>{component}</c>. The
+/// command must never discard data.
+/// </param>
 /// <param name="IsLoss">True if the alert reports lost data. Such an alert stays active until an operator acknowledges
 /// it.</param>
 public sealed record AlertCode(

@@ -7,8 +7,8 @@ namespace Pryvd.Model.Alerts;
 /// after the alert ends.
 /// </summary>
 /// <param name="Key">The alert's <see cref="Notice.Key"/>.</param>
-/// <param name="Code">The name of the alert's code when its severity was highest.</param>
-/// <param name="Text">The alert's text when its severity was highest.</param>
+/// <param name="Code">The name of the alert code that applied when the incident was most severe.</param>
+/// <param name="Text">The alert text from when the incident was most severe.</param>
 public sealed record Incident(string Key, string Code, string Text, bool IsCritical, long SinceMs)
 {
     /// <summary>Maximum number of stored incidents.</summary>

@@ -1,6 +1,8 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>Combines the current alerts with the recorded incidents.</summary>
+/// <summary>
+/// Queries that combine the currently active alerts with the alert history that the cluster has recorded (incidents).
+/// </summary>
 public static class Incidents
 {
     /// <summary>How long the status command keeps showing an unacknowledged critical incident after it has ended.</summary>

@@ -8,7 +8,7 @@ namespace Pryvd.Model.Alerts;
 /// <param name="Text">One or more complete sentences.</param>
 public sealed record Notice(AlertCode Code, string Subject, string Text)
 {
-    /// <summary>Maximum length of a stored key.</summary>
+    /// <summary>Maximum length of an alert key that is stored in the cluster state.</summary>
     public const int MaxKey = 300;
 
     public NoticeKind Kind => Code.Kind;

@@ -1,12 +1,14 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>The category of an alert. Operators use these names to route notifications to receivers.</summary>
+/// <summary>
+/// The category of an alert. Operators use the category names to choose which notification receiver gets which alerts.
+/// </summary>
 public enum NoticeKind
 {
     /// <summary>Alerts about the cluster as a whole, such as its voters, leader or settings.</summary>
     Cluster,
 
-    /// <summary>Alerts about a dead node and about anything that waits for that node.</summary>
+    /// <summary>Alerts about a dead node, and about anything that cannot continue until that node returns.</summary>
     Node,
 
     /// <summary>Alerts about an instance that is not running correctly.</summary>

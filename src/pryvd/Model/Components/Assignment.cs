@@ -9,7 +9,8 @@ public sealed record Assignment
     public required InstanceId Instance { get; init; }
 
     /// <summary>
-    /// If this assignment is for a part, the assignment of the instance that contains the part. Otherwise null.
+    /// If this assignment is for one service (part) of a multi-service instance, the assignment of the whole instance. Otherwise
+    /// null.
     /// </summary>
     public Assignment? Parent { get; init; }
 
@@ -26,7 +27,9 @@ public sealed record Assignment
         init => _owner = value;
     }
 
-    /// <summary>Whether this is a temporary process that runs beside its <see cref="Owner"/>.</summary>
+    /// <summary>
+    /// Whether this assignment is for a temporary helper process that runs alongside the instance named in <see cref="Owner"/>.
+    /// </summary>
     public bool IsAuxiliary => Owner != Instance;
 
     public bool IsRelease => IsAuxiliary && Instance.Part == HookNames.Release;
@@ -37,13 +40,13 @@ public sealed record Assignment
 
     /// <summary>
     /// Log index of the command that assigned the instance to this node. The value never decreases. Together with the cluster's
-    /// epoch, it forms the fencing token (invariant 7).
+    /// epoch, it forms the fencing token (invariant 7 in docs/promises.md).
     /// </summary>
     public required long Generation { get; init; }
 
     /// <summary>
-    /// The original generation of this assignment on this node. Set only after the replica's role has changed, because a role
-    /// change creates a new generation. Otherwise 0.
+    /// The generation (fencing token) with which the instance was first assigned to this node. A change of replica role creates a
+    /// new generation, so the first one is saved here. 0 if the role has not changed.
     /// </summary>
     public long ArrivalGeneration { get; init; }
 
@@ -61,8 +64,8 @@ public sealed record Assignment
     public long SyncMs { get; init; }
 
     /// <summary>
-    /// For a primary that has failed: the cluster time at which its failover began to wait for other replicas. The value is
-    /// ignored if the primary's status changed after this time.
+    /// For a failed primary: the cluster time at which the failover began to wait for the other replicas. The value is ignored if
+    /// the primary's status changed after this time.
     /// </summary>
     public long AwaitingMs { get; init; }
 
@@ -76,8 +79,8 @@ public sealed record Assignment
     public required long RunVersion { get; init; }
 
     /// <summary>
-    /// The parts that keep running during an update, because their runtime settings last changed before <see cref="RunVersion"/>.
-    /// Maps each part name to the spec version of its last change.
+    /// The instance's services (parts) that keep running during an update, because their runtime settings last changed before
+    /// <see cref="RunVersion"/>. Maps each part name to the spec version in which the part last changed.
     /// </summary>
     public IReadOnlyDictionary<string, long> Unchanged { get; init; } = NoParts;
 
@@ -86,12 +89,14 @@ public sealed record Assignment
 
     public static readonly IReadOnlyDictionary<string, long> NoParts = new SortedDictionary<string, long>(StringComparer.Ordinal);
 
-    /// <summary>Returns the version since which the part's runtime settings are unchanged.</summary>
+    /// <summary>
+    /// Returns the spec version in which the runtime settings of one service (part) of the instance last changed.
+    /// </summary>
     public long RunVersionOf(string part) => Unchanged.GetValueOrDefault(part, RunVersion);
 
     /// <summary>
-    /// Returns true if a process started under the given generation belongs to this assignment. A role change creates a new
-    /// generation, but the process may keep running.
+    /// Returns true if a process that was started with the given generation (fencing token) belongs to this assignment. Several
+    /// generations can match, because a change of replica role creates a new generation while the process may keep running.
     /// </summary>
     public bool Covers(long generation) =>
         generation == Generation || (ArrivalGeneration > 0 && generation >= ArrivalGeneration && generation < Generation);
@@ -112,8 +117,8 @@ public sealed record Assignment
         };
 
     /// <summary>
-    /// Whether this assignment needs a lease to run (invariant 7). A follower needs no lease: it accepts no writes, so running it
-    /// twice is harmless.
+    /// Whether the instance needs a lease to run (invariant 7 in docs/promises.md). A follower needs no lease: it accepts no
+    /// writes, so running it twice is harmless.
     /// </summary>
     public bool IsLeased => Spec.IsLeased && Role != InstanceRole.Follower;
 
@@ -121,8 +126,8 @@ public sealed record Assignment
     public required bool Wanted { get; init; }
 
     /// <summary>
-    /// True once the data folder has been created. From then on, a missing marker file means that the data was lost (invariant
-    /// 11).
+    /// True once the instance's data folder has been created. From then on, the data counts as lost if the file that identifies
+    /// the folder (its marker file) is missing (invariant 11 in docs/promises.md).
     /// </summary>
     public required bool HomeMade { get; init; }
 
@@ -133,12 +138,15 @@ public sealed record Assignment
     public long HomeJob { get; init; }
 
     /// <summary>
-    /// The instance may start only from a data folder of this generation or later. An older folder comes from a disk that was
-    /// restored from an old image. The value is 0 if no such folder exists, and is reset to 0 once the instance is healthy again.
+    /// The lowest assignment generation that a data folder must have for the instance to start from it. A folder with a lower
+    /// generation comes from a disk that was restored from an old image. The value is 0 if no such folder exists, and is reset to
+    /// 0 once the instance is healthy again.
     /// </summary>
     public long HomeFrom { get; init; }
 
-    /// <summary>The node that stores the instance's standby, or null. It is never the node on which the instance runs.</summary>
+    /// <summary>
+    /// The node that stores the standby copy of the instance's data, or null. This is never the node on which the instance runs.
+    /// </summary>
     public NodeId? Standby { get; init; }
 
     public RollbackData Rollback { get; init; } = RollbackData.None;
@@ -154,8 +162,8 @@ public sealed record Assignment
     public required long Restart { get; init; }
 
     /// <summary>
-    /// True if the restart was requested because variables or files changed. Parts that do not use the changed variables or files
-    /// keep running.
+    /// True if the restart was requested because variables or files changed. In that case, only those services (parts) of the
+    /// instance that use the changed variables or files are restarted.
     /// </summary>
     public bool RestartsChanged { get; init; }
 
@@ -166,15 +174,18 @@ public sealed record Assignment
     /// <summary>Cluster time at which the current spec version was assigned, or 0 if no update policy needs this time.</summary>
     public long VersionAssignedMs { get; init; }
 
-    /// <summary>The spec version (see <see cref="RunVersion"/>) that must be verified on this instance, or 0.</summary>
+    /// <summary>
+    /// The spec version (see <see cref="RunVersion"/>) for which this instance must run the update's verification check, or 0.
+    /// </summary>
     public long Verify { get; init; }
 
     /// <summary>The spec version whose <c>release</c> hook must run on this instance before the version starts, or 0.</summary>
     public long Release { get; init; }
 
     /// <summary>
-    /// Cluster time up to which the component's schedule has been processed, or 0 if there is no schedule. The next run happens
-    /// at the first scheduled time after this value. While a run is in progress, the value is its start time.
+    /// Cluster time up to which the component's cron schedule has been processed, or 0 if there is no schedule. The instance next
+    /// runs at the first scheduled time after this value. While the instance is running, the value is the start time of that
+    /// execution.
     /// </summary>
     public long ScheduleCheckedMs { get; init; }
 
@@ -194,7 +205,9 @@ public sealed record Assignment
     /// <summary>All port numbers that the instance occupies on its node.</summary>
     public IReadOnlyDictionary<string, int> AllPorts => SparePorts.Count == 0 ? Ports : Ports.Concat(SparePorts).ToDictionary();
 
-    /// <summary>The previous version's process, if the new version starts alongside it. Otherwise null.</summary>
+    /// <summary>
+    /// During an update that starts the new version alongside the old one, the record of the old version. Otherwise null.
+    /// </summary>
     public PreviousRun? Previous { get; init; }
 
     /// <summary>Why the instance was placed on this node.</summary>

@@ -1,8 +1,9 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// A folder or file next to the component file, which is distributed to the nodes like an artifact. It is mounted read-only in
-/// the container. If <paramref name="Mount"/> is one of the container's data folders, the files are copied there instead.
+/// A folder or file that lies next to the component file and is distributed to the nodes like a program archive (artifact). It is
+/// mounted read-only in the container. If <paramref name="Mount"/> is one of the container's data folders, the files are copied
+/// there instead.
 /// </summary>
 /// <param name="Source">The name of the folder or file, for display.</param>
 /// <param name="Mount">The path in the container.</param>
@@ -10,7 +11,7 @@ namespace Pryvd.Model.Components;
 /// <param name="Size">The size of the archive in bytes.</param>
 public sealed record BundleSpec(string Source, string Mount, string Sha256, long Size)
 {
-    /// <summary>The name of the archive's top entry, which is the folder or the file.</summary>
+    /// <summary>The name under which the bundled folder or file is stored at the top level of the archive.</summary>
     public const string RootEntry = "content";
 
     public ArtifactRef Artifact => new(Sha256, Size, ArtifactFormat.File, Source);

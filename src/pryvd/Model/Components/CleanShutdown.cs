@@ -1,7 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Queries about a clean machine shutdown, in which the node stops its instances and then syncs their standbys one last time.
+/// Queries about a clean machine shutdown. In a clean shutdown, the node stops its instances and then updates the standby copies
+/// of their data one last time.
 /// </summary>
 public static class CleanShutdown
 {
@@ -20,8 +21,8 @@ public static class CleanShutdown
     }
 
     /// <summary>
-    /// Returns true if the machine was shut down and the final standby sync did not succeed. In that case there is no automatic
-    /// failover.
+    /// Returns true if the machine was shut down but its last writes did not reach the standby copy of the instance's data. In
+    /// that case there is no automatic failover.
     /// </summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
         SupportsFinalSync(state, assignment.Node)

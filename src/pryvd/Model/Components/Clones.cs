@@ -15,7 +15,8 @@ public static class Clones
     private static readonly string[] NetworkSettings = ["dns", "dns_search", "dns_opt", ContainerSettings.Shares];
 
     /// <summary>
-    /// Returns the spec of a clone: the same programs, without routes, schedule, standby, replicas and backups.
+    /// Returns the spec for a clone of a component. The clone runs the same programs as the original, but has no routes,
+    /// schedule, standby copy, replicas or backups.
     /// </summary>
     public static ComponentSpec SpecOf(ComponentSpec original, string name, bool isIsolated)
     {
@@ -157,8 +158,9 @@ public static class Clones
         || program.Container.GetValueOrDefault("ipc") is [HostNamespace];
 
     /// <summary>
-    /// Adapts a port of the original component for its clone. A clone that is not isolated keeps a fixed port that its program
-    /// opens directly on the node. That clone must therefore run on a different node than the original.
+    /// Adapts a port of the original component for its clone. If the clone is not isolated and its program listens directly on
+    /// the node, a fixed port number is kept. Such a clone must run on a different node than the original to avoid a port
+    /// conflict.
     /// </summary>
     private static PortSpec PortOf(PortSpec port, bool isIsolated)
     {

@@ -27,7 +27,7 @@ public sealed record Component
     /// <summary>The component is being deleted: its instances are stopped and removed, and then this record is removed.</summary>
     public required bool Deleting { get; init; }
 
-    /// <summary>What happens to the component's data after deletion.</summary>
+    /// <summary>What happens to the component's data after the component is deleted.</summary>
     public DataRetention DataRetention { get; init; } = DataRetention.Stays;
 
     /// <summary>Index of the command that purged all of the component's earlier data, or 0.</summary>
@@ -43,7 +43,7 @@ public sealed record Component
 
     /// <summary>
     /// Log index of the command that changed this component together with other components, or 0. Components changed by the same
-    /// command wait for each other's release steps (such as migrations) and are rolled back together.
+    /// command are rolled back together. They also wait for each other's release steps, such as database migrations.
     /// </summary>
     public long Batch { get; init; }
 

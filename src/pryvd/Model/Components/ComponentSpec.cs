@@ -13,7 +13,10 @@ public sealed record ComponentSpec
     /// <summary>Must satisfy <see cref="Names.IsName"/>.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Number of instances, with ordinals from 0. For a part, the number of its processes in each instance.</summary>
+    /// <summary>
+    /// Number of instances, which are numbered from 0. If this spec describes one service (part) of a component, the number of
+    /// processes of that service in each instance.
+    /// </summary>
     public required int Count { get; init; }
 
     /// <summary>
@@ -21,7 +24,7 @@ public sealed record ComponentSpec
     /// </summary>
     public bool OnEachNode { get; init; }
 
-    /// <summary>When instances run, or null if they run continuously.</summary>
+    /// <summary>The schedule on which instances run, or null if they run continuously.</summary>
     public ScheduleSpec? Schedule { get; init; }
 
     /// <summary>Number of replicas of each instance, on different nodes: one primary and its followers.</summary>
@@ -44,7 +47,9 @@ public sealed record ComponentSpec
     /// </summary>
     public required IReadOnlyList<string> Command { get; init; }
 
-    /// <summary>Commands that run once for each version on each node, in this order, in the unpacked artifact.</summary>
+    /// <summary>
+    /// Setup commands that run in order in the folder of the unpacked artifact. They run once per component version on each node.
+    /// </summary>
     public IReadOnlyList<PrepareStep> Prepare { get; init; } = [];
 
     /// <summary>
@@ -100,13 +105,13 @@ public sealed record ComponentSpec
     /// <summary>Linux capabilities granted to a non-root user, named as in <see cref="Components.Capabilities"/>.</summary>
     public IReadOnlyList<string> Capabilities { get; init; } = [];
 
-    /// <summary>The user, or USER:GROUP for a container that specifies a group.</summary>
+    /// <summary>The Unix user to run as, or USER:GROUP for a container that specifies a group.</summary>
     public string? UserAndGroup => Image?.Group is { } group ? $"{User}:{group}" : User;
 
     /// <summary>From 0 to 100. Components with a higher priority are placed and failed over first.</summary>
     public int Priority { get; init; } = 50;
 
-    /// <summary>The routes that lead to this component.</summary>
+    /// <summary>The host names and paths whose requests are routed to this component.</summary>
     public IReadOnlyList<RouteSpec> Routes { get; init; } = [];
 
     /// <summary>Name of the file in the data folder to which the instance writes one JSON line per request, or empty.</summary>
@@ -121,7 +126,8 @@ public sealed record ComponentSpec
     public UpdateOrder UpdateOrder { get; init; }
 
     /// <summary>
-    /// Whether a temporary second process serves requests while this process is replaced (<see cref="StandIns"/>).
+    /// Whether an update first starts a temporary process of the new version, which serves requests while the old process is
+    /// replaced (<see cref="StandIns"/>).
     /// </summary>
     public bool StartsFirst => UpdateOrder == UpdateOrder.StartFirst;
 
@@ -132,43 +138,47 @@ public sealed record ComponentSpec
         new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The programs that make up an instance, if there are several. Each part has its own spec, and the other parts reach it by
-    /// its name. All parts share one node and one data folder, and are moved, backed up and updated together.
+    /// The services (parts) that make up an instance, if there are several. Each part has its own spec, and the other parts reach
+    /// it by its name. All parts share one node and one data folder, and are moved, backed up and updated together.
     /// </summary>
     public IReadOnlyList<ComponentSpec> Parts { get; init; } = [];
 
     /// <summary>
-    /// For a part: its start dependencies. Maps the name of another part to the stage which that part must reach first.
+    /// The start dependencies of one service (part) of a component. Maps the name of each required part to the stage that it must
+    /// reach before this part starts.
     /// </summary>
     public IReadOnlyDictionary<string, PartStage> After { get; init; } =
         new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
 
     /// <summary>
-    /// For a container part: the network to use. This is a <see cref="PartNetwork"/> value, or the name of another part whose
-    /// network is shared. If empty, the part uses the instance's network.
+    /// The network that a containerized service (part) of a component uses. The value is a <see cref="PartNetwork"/> constant, or
+    /// the name of another part whose network is shared. If empty, the part uses the instance's network.
     /// </summary>
     public string Network { get; init; } = "";
 
     /// <summary>
-    /// For a container part: its address in the instance's network with the prefix length, such as 172.20.0.5/24. If empty, the
-    /// node assigns one.
+    /// The address of a containerized service (part) in its instance's network, with the prefix length, such as 172.20.0.5/24. If
+    /// empty, the node assigns an address.
     /// </summary>
     public string Address { get; init; } = "";
 
-    /// <summary>For a container part: additional host names under which other parts reach it.</summary>
+    /// <summary>Additional host names under which the other services (parts) of the instance can reach this container.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
     /// <summary>
-    /// Names of shared networks. Containers can resolve the part names of other components that list the same network.
+    /// Names of networks that are shared between components. Containers can resolve the service (part) names of other components
+    /// that list the same network.
     /// </summary>
     public IReadOnlyList<string> Networks { get; init; } = [];
 
-    /// <summary>For a part: the number of nodes that run it, including the node of its instance.</summary>
+    /// <summary>
+    /// The number of nodes that run this service (part) of a component, including the node of the component's instance.
+    /// </summary>
     public int Nodes { get; init; } = 1;
 
     /// <summary>
-    /// For a component that was generated to run a part on additional nodes (<see cref="SpreadParts"/>): the name of the
-    /// component that defines the part. Otherwise empty.
+    /// Set only in a component that was generated to run one service (part) of another component on additional nodes
+    /// (<see cref="SpreadParts"/>). The value is the name of that other component. Otherwise empty.
     /// </summary>
     public string Owner { get; init; } = "";
 
@@ -184,19 +194,23 @@ public sealed record ComponentSpec
     public bool EachBoot { get; init; }
 
     /// <summary>
-    /// For a part: maps each path in the container to a subfolder of the instance's data folder. A part without a container has
-    /// one entry, with the empty path as its key. Parts that name the same subfolder share it.
+    /// The data folders of one service (part) of a component. Maps each path in the container to a subfolder of the instance's
+    /// data folder. A part without a container has one entry, with the empty path as its key. Parts that name the same subfolder
+    /// share it.
     /// </summary>
     public IReadOnlyDictionary<string, string> Folders { get; init; } =
         new SortedDictionary<string, string>(StringComparer.Ordinal);
 
-    /// <summary>The specs of the processes to run: the parts, or this spec if it has none.</summary>
+    /// <summary>
+    /// The specs of the processes to run: one for each of the component's services (parts), or this spec itself if the component
+    /// has no parts.
+    /// </summary>
     public IReadOnlyList<ComponentSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
 
     /// <summary>
-    /// The processes of all parts, with their names. If a part has several processes, the first process uses the part's name,
-    /// ports, hooks and aliases. Additional processes are named like <c>worker-2</c> and are listed last, so that the addresses
-    /// of other parts do not change.
+    /// The processes of all of the component's services (parts), with their names. If a part has several processes, the first one
+    /// uses the part's name, ports, hooks and aliases. Additional processes are named like <c>worker-2</c>. They are listed last,
+    /// so that adding one does not change the addresses of other parts.
     /// </summary>
     public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses =>
         Parts
@@ -207,8 +221,8 @@ public sealed record ComponentSpec
                 )
             );
 
-    /// <summary>Returns the name of an additional process of a part.</summary>
-    /// <param name="number">2 or higher.</param>
+    /// <summary>Returns the name of the second or a later process of a service (part), such as <c>worker-2</c>.</summary>
+    /// <param name="number">The number of the process, 2 or higher.</param>
     public static string NameOfCopy(string part, int number) => string.Create(CultureInfo.InvariantCulture, $"{part}-{number}");
 
     /// <summary>All artifacts that a node needs to run the component.</summary>
@@ -218,13 +232,14 @@ public sealed record ComponentSpec
             .OfType<ArtifactRef>();
 
     /// <summary>
-    /// Maximum time needed to stop an instance. The grace periods of its parts add up, because each part stops only after the
-    /// parts that depend on it.
+    /// Maximum time needed to stop an instance. The grace periods of its services (parts) are added up, because each part stops
+    /// only after the parts that depend on it.
     /// </summary>
     public int MaxStopMs => (int)Math.Min(int.MaxValue, ProcessSpecs.Sum(process => (long)process.Stop.GraceMs));
 
     /// <summary>
-    /// Interval at which standbys are updated: 0 for no standbys, null if the file does not specify it (<see cref="Standbys"/>).
+    /// Interval at which the standby copies of the data are updated (<see cref="Standbys"/>). 0 disables standby copies, and null
+    /// means that the component file does not specify an interval.
     /// </summary>
     public int? StandbyMs { get; init; }
 
@@ -240,8 +255,9 @@ public sealed record ComponentSpec
     public int Copies => Count * Replicas;
 
     /// <summary>
-    /// Whether instances need a lease (invariant 7). They do if they must never run twice and another node may take them over.
-    /// Among replicas, only the primary needs a lease (<see cref="Assignment.IsLeased"/>).
+    /// Whether instances need a lease (invariant 7 in docs/promises.md). A lease is needed if an instance must never run on two
+    /// nodes at once and can fail over to another node. Among replicas, only the primary needs a lease
+    /// (<see cref="Assignment.IsLeased"/>).
     /// </summary>
     public bool IsLeased => Exclusive && (MayRunElsewhere || IsReplicated || Home == HomePolicy.Standby);
 
@@ -251,7 +267,9 @@ public sealed record ComponentSpec
     /// <summary>Whether there is a health check beyond the process being alive.</summary>
     public bool IsProbed => ProcessSpecs.Any(process => process.Checks.Any(check => check.Kind != CheckKind.Process));
 
-    /// <summary>Whether an instance owns a data folder whose loss must be detected (invariant 11).</summary>
+    /// <summary>
+    /// Whether each instance stores persistent data, whose loss must be detected (invariant 11 in docs/promises.md).
+    /// </summary>
     public bool KeepsData => Home != HomePolicy.Anywhere;
 
     /// <summary>
@@ -278,6 +296,6 @@ public sealed record HookSpec(IReadOnlyList<string> Command, int TimeoutMs)
 {
     public const int DefaultTimeoutMs = 60 * SpecLimits.SecondMs;
 
-    /// <summary>The part that runs the hook, or empty if the component has no parts.</summary>
+    /// <summary>The name of the component's service (part) that runs the hook, or empty if the component has no parts.</summary>
     public string Part { get; init; } = "";
 }

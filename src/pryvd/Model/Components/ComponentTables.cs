@@ -71,9 +71,9 @@ public sealed record ComponentTables
     public bool IsServing(Assignment assignment) => assignment.Wanted && StatusOf(assignment)?.State == InstanceState.Healthy;
 
     /// <summary>
-    /// Returns the port number on which the named port currently serves requests, or null if it is not serving. For an instance
-    /// with parts, only the health of the part that owns the port matters. During a start-first update, the result may be a port
-    /// of the temporary process that runs the new version.
+    /// Returns the port number on which the named port currently serves requests, or null if it is not serving. If the instance
+    /// has several services (parts), only the health of the part that owns the port matters. During a start-first update, the
+    /// result may be a port of the temporary process that runs the new version.
     /// </summary>
     public int? ServedPort(Assignment assignment, string port) => StatusOf(assignment)?.ServedPort(assignment, port);
 }

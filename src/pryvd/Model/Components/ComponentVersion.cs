@@ -3,7 +3,7 @@ namespace Pryvd.Model.Components;
 /// <summary>The outcome of a component version.</summary>
 public enum VersionOutcome
 {
-    /// <summary>The version is current, or was superseded before it ran.</summary>
+    /// <summary>The outcome is not known: the version is the current one, or it was replaced before it ran.</summary>
     Open,
 
     /// <summary>The version ran and was healthy.</summary>
@@ -39,6 +39,6 @@ public sealed record ComponentVersion
     /// <summary>The reason why the version failed.</summary>
     public string Reason { get; init; } = "";
 
-    /// <summary>Parsed on first use, because most versions are never read again.</summary>
+    /// <summary>The spec of this version. It is parsed on first use, because most versions are never read again.</summary>
     public ComponentSpec Spec => field ??= Components.SpecJson.Read(SpecJson);
 }

@@ -36,7 +36,7 @@ public static class ContainerSettings
         setting is Entrypoint or Shares
         || (setting == Labels && text.Contains($"${{{ClusterVariables.Prefix}", StringComparison.Ordinal));
 
-    /// <summary>Returns true if nodes of version 0.3 accept all of the stored settings.</summary>
+    /// <summary>Returns true if nodes that run pryvd 0.3 accept all of the stored container settings.</summary>
     internal static bool AreLegacyCompatible(JsonElement stored) =>
         stored
             .EnumerateObject()

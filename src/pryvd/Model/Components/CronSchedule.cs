@@ -3,8 +3,8 @@ using Cronos;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Computes when a schedule is due. Time zone data differs between machines, so replicated commands must not depend on this
-/// class. Only the leader bases decisions on it.
+/// Computes when a cron schedule is due. Only the leader may base decisions on the result. Replicated commands must not use this
+/// class, because time zone data differs between machines.
 /// </summary>
 public static class CronSchedule
 {

@@ -9,7 +9,9 @@ public static class DataResidency
     private const string Datacenter = "datacenter";
     private const string Group = "group";
 
-    /// <summary>Returns a node's tag as components see it: datacenter, group and node name count as tags.</summary>
+    /// <summary>
+    /// Returns the value of a node's tag for placement decisions. The node's datacenter, group and name also count as tags.
+    /// </summary>
     public static string? TagOf(Node node, string key) =>
         key switch
         {
@@ -38,7 +40,9 @@ public static class DataResidency
     /// <param name="state">The cluster state.</param>
     /// <param name="instance">The instance to place.</param>
     /// <param name="spec">The spec of the instance's component.</param>
-    /// <param name="initialNode">The node on which the data starts, used while the state has no node for the instance.</param>
+    /// <param name="initialNode">
+    /// The node on which the data is first placed. Used only while the cluster state records no node for the instance.
+    /// </param>
     public static ComponentSpec SpecOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode = null) =>
         ConstraintOf(state, instance, spec, initialNode) is { } constraint
             ? spec with

@@ -18,7 +18,7 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
     /// </summary>
     public long ExpiresMs { get; init; }
 
-    /// <summary>See <see cref="Component.EmptyFrom"/>.</summary>
+    /// <summary>Log index at which the component's data was purged, or 0. See <see cref="Component.EmptyFrom"/>.</summary>
     public long EmptyFrom { get; init; }
 
     public DataRetention DataRetention

@@ -14,9 +14,13 @@ public enum FileChange
 /// <param name="Path">The path relative to the instance's files folder, with / as the separator.</param>
 /// <param name="Template">A Liquid template.</param>
 /// <param name="Mode">File permissions, such as octal 0600.</param>
-/// <param name="Owner">Null for the user that the instance runs as.</param>
-/// <param name="Signal">Used with <see cref="FileChange.Signal"/>, otherwise empty.</param>
-/// <param name="Command">Used with <see cref="FileChange.Command"/>, otherwise empty.</param>
+/// <param name="Owner">The Unix user that owns the file, or null for the user that the instance runs as.</param>
+/// <param name="Signal">
+/// The signal to send when the file changes. Empty unless the action is <see cref="FileChange.Signal"/>.
+/// </param>
+/// <param name="Command">
+/// The command to run when the file changes. Empty unless the action is <see cref="FileChange.Command"/>.
+/// </param>
 public sealed record FileSpec(
     string Path,
     string Template,
@@ -36,8 +40,8 @@ public sealed record FileSpec(
     public string Mount { get; init; } = "";
 
     /// <summary>
-    /// Whether the container writes to the file. pryvd creates a writable file once in the instance's data folder and never
-    /// overwrites it. The file's name there is derived from its path.
+    /// Whether the container writes to the file. pryvd creates such a file once in the instance's data folder and never
+    /// overwrites it. Its name in the data folder is derived from its path.
     /// </summary>
     public bool IsWritten { get; init; }
 

@@ -16,8 +16,8 @@ public sealed record HomeList(long Hash, IReadOnlyList<InstanceId> Instances)
     public bool IsKnown => Hash == 0 || Instances.Count > 0;
 
     /// <summary>
-    /// Returns the list to store after a new report from the same node. If the report contains only a hash that matches, the
-    /// current list is kept. Otherwise the reported list replaces it.
+    /// Returns the instance list to store after a node has sent a new report. If the report contains only a hash and that hash
+    /// matches, the stored list is kept. Otherwise the reported list replaces it.
     /// </summary>
     public HomeList Merge(HomeList reported) => !reported.IsKnown && reported.Hash == Hash ? this : reported;
 }

@@ -34,7 +34,10 @@ public static class HostPattern
             ? "x." + one[Any.Length..]
             : one;
 
-    /// <summary>Returns the form used by proxies and DNS, in which a per-user pattern is an ordinary wildcard.</summary>
+    /// <summary>
+    /// Returns the host pattern as proxies and DNS expect it. A per-user pattern such as {user}.example becomes the wildcard
+    /// *.example.
+    /// </summary>
     public static string ToWildcard(string host) => IsPerUser(host) ? Any + host[User.Length..] : host;
 
     /// <summary>Returns the parent domain of a wildcard or per-user pattern, or the host itself otherwise.</summary>

@@ -9,12 +9,13 @@ namespace Pryvd.Model.Components;
 /// <param name="Copy">The replica number. 0 for the first replica and for instances that are not replicated.</param>
 public readonly record struct InstanceId(string Component, int Ordinal, int Copy = 0) : IComparable<InstanceId>
 {
-    // Null instead of an empty string, so that the default value equals an id without a part.
+    // The name of a service (part) within the instance. An empty name is stored as null, so that the struct's default value
+    // equals an id without a part.
     private readonly string? _part;
 
     /// <summary>
-    /// The name of a part of the instance, such as <c>db</c> in <c>core/0/db</c>, or empty for the whole instance. Only the
-    /// instance's own node handles parts individually.
+    /// The name of one service (part) of the instance, such as <c>db</c> in <c>core/0/db</c>. Empty if the id refers to the whole
+    /// instance. Only the instance's own node handles parts individually.
     /// </summary>
     public string Part
     {
@@ -22,7 +23,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
         init => _part = value.Length == 0 ? null : value;
     }
 
-    /// <summary>The instance that a part belongs to.</summary>
+    /// <summary>The id of the whole instance, without the name of a service (part).</summary>
     public InstanceId Parent => this with { Part = "" };
 
     /// <summary>
@@ -63,7 +64,9 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
         return isId;
     }
 
-    /// <summary>Like <see cref="TryParse"/>, but also accepts a trailing part name.</summary>
+    /// <summary>
+    /// Like <see cref="TryParse"/>, but also accepts the name of a service (part) at the end, as in <c>core/0/db</c>.
+    /// </summary>
     public static bool TryParseWithPart(string text, out InstanceId id)
     {
         var end = text.LastIndexOf('/');

@@ -28,14 +28,20 @@ public enum InstanceState
     /// <summary>The instance was killed because its lease expired. It restarts when it gets a new lease.</summary>
     Fenced,
 
-    /// <summary>The marker file in the instance's data folder is missing. An operator must decide how to continue.</summary>
+    /// <summary>
+    /// The instance's data counts as lost, because the file that identifies its data folder (the marker file) is missing. An
+    /// operator must decide how to continue.
+    /// </summary>
     DataLost,
 
     /// <summary>A run-once instance has used up the retries that its component file allows and will not be restarted.</summary>
     GaveUp,
 }
 
-/// <summary>The status of one instance for one generation of its assignment.</summary>
+/// <summary>
+/// The status that a node reported for an instance. The status applies only to one generation (fencing token) of the instance's
+/// assignment.
+/// </summary>
 /// <param name="Node">The node that reported the status.</param>
 /// <param name="Detail">Tells operators what happened, where and why, in at most 500 characters. It never contains the
 /// component's output.</param>
@@ -54,21 +60,23 @@ public sealed record InstanceStatus(
 )
 {
     /// <summary>
-    /// The reason code that the node reported with the status text. Nodes report a code only from command set version 5 on.
+    /// The reason code that the node reported with the status text. Before version 5 of the Raft command set, nodes report no
+    /// code.
     /// </summary>
     public StatusReason ReportedNote { get; init; }
 
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
     /// <summary>
-    /// The names of the parts that have failed and are not retried, separated by spaces. Empty before command set version 5.
+    /// The names of the instance's services (parts) that have failed and are not retried, separated by spaces. Empty before
+    /// version 5 of the Raft command set.
     /// </summary>
     public string FailedParts { get; init; } = "";
 
     /// <summary>
     /// Returns the port number on which the named port currently serves requests, or null if it is not serving.
     /// </summary>
-    /// <param name="assignment">The assignment of the whole instance.</param>
+    /// <param name="assignment">The assignment of the whole instance, not of one of its services (parts).</param>
     public int? ServedPort(Assignment assignment, string port)
     {
         if (!assignment.Wanted)
@@ -81,6 +89,8 @@ public sealed record InstanceStatus(
 
     public StatusReason Reason => ReportedNote == StatusReason.None ? LegacyStatusText.Decode(Detail) : ReportedNote;
 
-    /// <summary>For the status of a part, the status of its instance. Otherwise null.</summary>
+    /// <summary>
+    /// If this is the status of one service (part) of an instance, the status of the whole instance. Otherwise null.
+    /// </summary>
     public InstanceStatus? Parent { get; init; }
 }

@@ -24,9 +24,9 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// The variable with the node's IP address on which the instance should listen. It is only set in the environment and cannot
-    /// be referenced in component files. A file may reference only variables that all nodes know. Until 0.6: nodes of version 0.1
-    /// do not know this variable.
+    /// The environment variable with the node's IP address on which the instance should listen. Component files cannot reference
+    /// this variable, because they may reference only variables that all nodes know. Until 0.6: nodes of version 0.1 do not know
+    /// this variable.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 
@@ -58,7 +58,8 @@ public static class InstanceVariables
     public const string Epoch = Prefix + "EPOCH";
 
     /// <summary>
-    /// Either primary or follower. This and the other replica variables are only set if the component has replicas.
+    /// The environment variable with the replica's role: primary or follower. Like the other replica variables, it is set only if
+    /// the component has replicas.
     /// </summary>
     public const string Role = Prefix + "ROLE";
 
@@ -74,7 +75,9 @@ public static class InstanceVariables
     /// <summary>The primary's host, without the port.</summary>
     public const string PrimaryAddress = Prefix + "PRIMARY_ADDRESS";
 
-    /// <summary>For a hook: 1 if the instance is running, otherwise empty.</summary>
+    /// <summary>
+    /// The environment variable that tells a hook whether the instance is running: 1 if it is, otherwise empty.
+    /// </summary>
     public const string Running = Prefix + "RUNNING";
 
     /// <summary>Absolute path of the daemon's socket.</summary>
@@ -89,8 +92,8 @@ public static class InstanceVariables
     public const string User = Prefix + "USER";
 
     /// <summary>
-    /// During a user move, the position up to which the target instance has imported the user's data. The value is the output of
-    /// the 'import' hook, or empty if nothing was imported.
+    /// The environment variable that tells a hook how much of a user's data the target instance has imported, while that data is
+    /// moved between instances. The value is the position that the 'import' hook printed, or empty if nothing was imported.
     /// </summary>
     public const string Since = Prefix + "SINCE";
 
@@ -109,7 +112,7 @@ public static class InstanceVariables
     /// </summary>
     public const string CloneOf = Prefix + "CLONE_OF";
 
-    /// <summary>Set to 1 for a clone that cannot open connections.</summary>
+    /// <summary>The environment variable that is set to 1 in an isolated clone, which cannot open network connections.</summary>
     public const string Isolated = Prefix + "ISOLATED";
 
     private const string Port = Prefix + "PORT_";
@@ -132,8 +135,8 @@ public static class InstanceVariables
     ];
 
     /// <summary>
-    /// The variables that differ between instances. Prepare steps cannot use them, because they run once for all instances of a
-    /// version.
+    /// The variables that differ between instances. Setup commands ('prepare' steps) cannot use them, because those commands run
+    /// once for all instances of a version.
     /// </summary>
     public static readonly IReadOnlyList<string> PerInstance = [Instance, Ordinal, Data, Generation, Epoch];
 

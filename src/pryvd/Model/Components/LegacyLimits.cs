@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The spec limits of version 0.4 that are lower than the current <see cref="SpecLimits"/>. Nodes of version 0.4 reject a spec
-/// that exceeds these limits, so that spec requires command set version 5.
+/// The spec limits of pryvd 0.4 that are lower than the current <see cref="SpecLimits"/>. Nodes of version 0.4 reject a spec that
+/// exceeds these limits. Such a spec therefore requires version 5 of the Raft command set.
 /// </summary>
 internal static class LegacyLimits
 {
@@ -19,7 +19,7 @@ internal static class LegacyLimits
     private const int Routes = 64;
     private const int ListValues = 64;
 
-    /// <param name="spec">The stored form of a component.</param>
+    /// <param name="spec">The component's spec, as stored JSON.</param>
     public static bool AreExceededBy(JsonElement spec) => Encoding.UTF8.GetByteCount(spec.GetRawText()) > Bytes || Exceeds(spec);
 
     private static bool Exceeds(JsonElement value) =>

@@ -23,8 +23,8 @@ public static class LostHome
         && !IsNodeInCluster(state, assignment);
 
     /// <summary>
-    /// Returns true if only a backup or an operator can recover the instance. An instance whose node was removed counts as lost
-    /// only if no other replica with data remains.
+    /// Returns true if the instance's data is lost, so that only a backup or an operator can recover the instance. If the
+    /// instance's node was removed, the data counts as lost only if no other replica still has it.
     /// </summary>
     public static bool IsLost(ClusterState state, Assignment assignment) =>
         IsHomeNodeRemoved(state, assignment)
@@ -48,7 +48,7 @@ public static class LostHome
     public static bool HasNewerData(ClusterState state, Assignment assignment) =>
         PreviousCopyAdvice(state, assignment).Length > 0 || StandbyNodeOf(state, assignment) is not null;
 
-    /// <summary>Returns the instance's standby node, or null if there is none.</summary>
+    /// <summary>Returns the node that stores the standby copy of the instance's data, or null if there is none.</summary>
     public static Node? StandbyNodeOf(ClusterState state, Assignment assignment) =>
         assignment.Standby is { } standbyId && state.Nodes.Find(standbyId) is { IsRemoved: false } node ? node : null;
 

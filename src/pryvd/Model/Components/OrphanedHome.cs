@@ -5,12 +5,14 @@ namespace Pryvd.Model.Components;
 
 /// <summary>
 /// Data that a removed instance left on a node. If the instance is recreated, it is placed on that node again, even if the node
-/// is currently unresponsive (invariant 11).
+/// is currently unresponsive (invariant 11 in docs/promises.md).
 /// </summary>
 /// <param name="Since">Index of the command that removed the instance.</param>
-/// <param name="Job">See <see cref="Assignment.HomeJob"/>.</param>
+/// <param name="Job">Id of the job that moved the data to this node, or 0. See <see cref="Assignment.HomeJob"/>.</param>
 /// <param name="WasPrimary">Whether the data belonged to the primary replica and is therefore complete.</param>
-/// <param name="From">See <see cref="Assignment.HomeFrom"/>.</param>
+/// <param name="From">
+/// The lowest generation of a data folder from which the instance may start. See <see cref="Assignment.HomeFrom"/>.
+/// </param>
 public sealed record OrphanedHome(
     InstanceId Instance,
     NodeId Node,

@@ -3,25 +3,30 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives an assignment for each part of an instance. A part's assignment has the same form as the assignment of a
-/// single-process instance, so the node starts, checks and stops both with the same code.
+/// Derives an assignment for each service (part) of an instance. A part's assignment has the same form as that of a
+/// single-process instance, so the node can use the same code to start, check and stop both.
 /// </summary>
 public static class PartAssignments
 {
     // Caches the derived assignments, so that callers can detect changes by reference equality.
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _cache = [];
 
-    /// <summary>Returns one assignment per part, or the assignment itself if it has no parts.</summary>
+    /// <summary>
+    /// Returns one assignment for each service (part) of the instance, or the assignment itself if the instance has no parts.
+    /// </summary>
     public static IReadOnlyList<Assignment> For(Assignment assignment) =>
         assignment.Spec.Parts.Count == 0 ? [assignment] : _cache.GetValue(assignment, Create);
 
-    /// <summary>Returns the assignment of the part that runs the hook.</summary>
+    /// <summary>Returns the assignment of the instance's service (part) that runs the given hook.</summary>
     public static Assignment ForHook(Assignment assignment, string hook) =>
         assignment.Spec.Hooks.GetValueOrDefault(hook) is { Part: { Length: > 0 } part }
             ? For(assignment).First(item => item.Instance.Part == part)
             : assignment;
 
-    /// <summary>Returns the effective spec of a part: its own spec, combined with the instance-wide settings.</summary>
+    /// <summary>
+    /// Returns the effective spec of one service (part) of a component: the part's own spec, combined with the instance-wide
+    /// settings.
+    /// </summary>
     public static ComponentSpec SpecOf(ComponentSpec parent, ComponentSpec part) =>
         part with
         {

@@ -5,11 +5,11 @@ namespace Pryvd.Model.Components;
 /// release steps (such as migrations) have succeeded, and the temporary processes of the new version are healthy. A rollback
 /// reuses the version numbers stored here, so it does not restart the old processes.
 /// </summary>
-/// <param name="RunVersion">The former <see cref="Assignment.RunVersion"/>.</param>
-/// <param name="Unchanged">The former <see cref="Assignment.Unchanged"/>.</param>
+/// <param name="RunVersion">The value of <see cref="Assignment.RunVersion"/> before the update.</param>
+/// <param name="Unchanged">The value of <see cref="Assignment.Unchanged"/> before the update.</param>
 /// <param name="HasOtherParts">
-/// Whether the update adds, removes or renames parts. Such a change alters the parts' network addresses, so the old and new
-/// versions cannot run side by side.
+/// Whether the update adds, removes or renames any of the component's services (parts). Such a change alters their network
+/// addresses, so the old and new versions cannot run side by side.
 /// </param>
 public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, long> Unchanged, bool HasOtherParts)
 {
@@ -36,8 +36,8 @@ public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, lo
     }
 
     /// <summary>
-    /// Returns the version number that an instance ran previously, if that version has the same runtime settings as the given
-    /// spec. Otherwise returns null.
+    /// Looks for a version that an instance ran previously and that has the same runtime settings as the given spec. Returns its
+    /// number, or null if there is none.
     /// </summary>
     /// <param name="isRollback">If false, only a version that is still running is returned.</param>
     public static long? FindRunVersion(ComponentTables running, ComponentSpec spec, bool isRollback) =>

@@ -1,10 +1,13 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Resolves a name such as <c>wiki</c>, <c>wiki/0</c>, <c>wiki/db</c> or <c>wiki/0/db</c> to a single instance or part. Any
-/// unambiguous form is accepted.
+/// Resolves a name such as <c>wiki</c>, <c>wiki/0</c>, <c>wiki/db</c> or <c>wiki/0/db</c> to a single instance or to one of its
+/// services (parts). Any unambiguous form is accepted.
 /// </summary>
-/// <param name="Found">The instance or, if it has parts, the part. Null if there is no match or more than one.</param>
+/// <param name="Found">
+/// The id of the matching instance or, if the instance has several services (parts), of the matching part. Null if there is no
+/// match or more than one.
+/// </param>
 /// <param name="Error">Why the name could not be resolved, with the possible choices.</param>
 public sealed record ProcessSelection(InstanceId? Found, string Error)
 {
@@ -54,7 +57,9 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
         };
     }
 
-    /// <summary>Returns the ids of the separately running processes: the parts, or the instance itself.</summary>
+    /// <summary>
+    /// Returns the ids of an instance's processes: one for each service (part), or the instance's own id if it has no parts.
+    /// </summary>
     public static IEnumerable<InstanceId> ProcessesOf(Assignment instance) =>
         PartAssignments.For(instance).Select(part => part.Instance);
 

@@ -3,15 +3,15 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives the assignment that runs the <c>release</c> hook of a new version. The hook runs once, alongside the old version, as a
-/// process or container of the new version with the instance's folders and variables.
+/// Derives the assignment that runs the <c>release</c> hook of a new version. The hook runs once while the old version is still
+/// running. It runs in a process or container of the new version and uses the instance's folders and variables.
 /// </summary>
 public static class ReleaseAssignment
 {
     // Caches the derived assignment, so that callers can detect changes by reference equality.
     private static readonly ConditionalWeakTable<Assignment, Assignment> _cache = [];
 
-    /// <summary>Returns null if no release hook is due.</summary>
+    /// <summary>Returns the assignment that runs the <c>release</c> hook, or null if the hook does not need to run.</summary>
     public static Assignment? For(Assignment assignment) =>
         assignment.Release > 0
         && assignment.Release == assignment.RunVersion

@@ -8,8 +8,8 @@ namespace Pryvd.Model.Components;
 public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 {
     /// <summary>
-    /// A string that describes the replica's role and primary. When the string changes, the running process must be notified. It
-    /// is empty for a follower without a primary, whose process continues unchanged.
+    /// A string that describes the replica's role and its primary. When the string changes, the replica's running process must be
+    /// notified. The string is empty for a follower that has no primary; that follower's process continues unchanged.
     /// </summary>
     public string Fingerprint
     {
@@ -28,7 +28,7 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
     public static bool IsFollowing(string? fingerprint) =>
         fingerprint?.StartsWith(InstanceRole.Follower.Word(), StringComparison.Ordinal) == true;
 
-    /// <summary>Returns null for an instance without replicas.</summary>
+    /// <summary>Returns the replica's role and its current primary, or null if the instance is not replicated.</summary>
     public static RoleInfo? From(ClusterState state, Assignment assignment)
     {
         if (assignment.Role == InstanceRole.Alone)

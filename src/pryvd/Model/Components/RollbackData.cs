@@ -2,7 +2,7 @@ namespace Pryvd.Model.Components;
 
 /// <summary>Replicated state used to roll back an instance's data with <c>update: { rollback: data }</c>.</summary>
 /// <param name="DataVersion">
-/// The component version that last used the data. Nonzero only while the newly assigned version must wait before it starts on
+/// The component version that last used the data. Nonzero only while the newly assigned version is not yet allowed to start with
 /// this data.
 /// </param>
 /// <param name="Copy">The data snapshot from before the last update, or null.</param>
@@ -16,7 +16,9 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 }
 
 /// <summary>A snapshot of an instance's data, taken after the old version stopped and before the new version started.</summary>
-/// <param name="Node">The node that stores the snapshot, which may differ from the current standby node.</param>
+/// <param name="Node">
+/// The node that stores the snapshot. This may differ from the node that currently stores the instance's standby copy.
+/// </param>
 /// <param name="DataVersion">The version that wrote the data.</param>
 /// <param name="FirstVersion">The first version of the component that started after the snapshot.</param>
 /// <param name="LastRunVersion">
@@ -25,8 +27,8 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 public sealed record PreUpdateCopy(NodeId Node, long SnapshotTimeMs, long DataVersion, long FirstVersion, long LastRunVersion)
 {
     /// <summary>
-    /// The time at which this snapshot was restored over the newer data, or 0. A standby synced before this time still contains
-    /// the newer data.
+    /// The time at which this snapshot was restored, replacing the data written after the update, or 0. A standby copy that was
+    /// synced before this time still contains the replaced data.
     /// </summary>
     public long ReturnedMs { get; init; }
 }

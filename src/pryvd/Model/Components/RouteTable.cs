@@ -58,8 +58,8 @@ public static class RouteTable
             return;
         }
 
-        // A node reports its key when its private address exists. Until then, the node's own proxy keeps the usual address, so
-        // that no request fails while the network is turned on.
+        // A node reports its WireGuard key once its private network address is set up. Until then, the node's own proxy keeps
+        // using the node's regular address, so that no request fails while the private network is being enabled.
         var address = node.Id == proxyNode && node.NetworkKey.Length == 0 ? node.Host : state.InstanceHostOf(node);
 
         // Use the routes of the instance's assigned spec, which may be older than the component's current spec.
@@ -119,7 +119,7 @@ public static class RouteTable
     private static bool MayServe(Node node) => !node.IsUnresponsive && !node.IsRemoved;
 }
 
-/// <summary>The targets of one host name.</summary>
+/// <summary>The instances that serve requests for one host name.</summary>
 /// <param name="Host">A DNS name or a pattern (<see cref="HostPattern"/>).</param>
 /// <param name="Targets">The targets for all paths that have no route of their own.</param>
 public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
@@ -135,7 +135,7 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
     public override int GetHashCode() => HashCode.Combine(Host, Targets.Count, Paths.Count);
 }
 
-/// <summary>The targets of one path of a host.</summary>
+/// <summary>The instances that serve requests for one URL path of a host name.</summary>
 /// <param name="Path">For example /api, which also matches everything below it.</param>
 public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
 {

@@ -1,9 +1,9 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Support for run-once components, whose instances are done when they exit with code 0. The spec encodes run-once as a special
-/// process check, which every pryvd version accepts. Older nodes that do not recognize the check restart the instance when it
-/// exits.
+/// Support for run-once components, whose instances are finished when they exit with code 0. In the spec, run-once is encoded as
+/// a special health check of the kind 'process', which every pryvd version accepts. Older nodes do not understand its meaning and
+/// restart the instance when it exits.
 /// </summary>
 public static class RunOnce
 {
@@ -12,7 +12,8 @@ public static class RunOnce
     public static readonly CheckSpec Check = new("run-once", CheckKind.Process, "", Once, [], 1_000, 1_000, 1, 1, 0);
 
     /// <summary>
-    /// Returns true if the spec describes a run-once component. For a component with parts, all parts must be run-once.
+    /// Returns true if the spec describes a run-once component. If the component has several services (parts), all of them must
+    /// be run-once.
     /// </summary>
     public static bool AppliesTo(ComponentSpec spec) =>
         spec.Parts.Count > 0

@@ -19,11 +19,12 @@ public static class RuntimeSpec
         SpecJson.Write(
             RuntimeFieldsOf(spec, withFiles) with
             {
-                // Include each part's health checks, because they determine when dependent parts start.
+                // Include the health checks of each service (part), because they determine when dependent parts start.
                 Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
                 // The exact number of followers does not affect how the primary is started.
                 Replicas = Math.Min(spec.Replicas, 2),
-                // The 'move' and 'wait' policies both leave the data in place, so switching between them needs no restart.
+                // The data policies 'move' and 'wait' both leave the data folder where it is, so switching between them needs no
+                // restart.
                 Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
             }
         );
@@ -61,8 +62,8 @@ public static class RuntimeSpec
         };
 
     /// <summary>
-    /// Returns the fingerprint of one part. For a container, the fingerprint includes the names and addresses of all other parts,
-    /// because they are passed to the container.
+    /// Returns the fingerprint of the runtime settings of one service (part) of a component. For a container, the fingerprint
+    /// includes the names and addresses of all other parts, because they are passed to the container.
     /// </summary>
     private static string Fingerprint(ComponentSpec spec, ComponentSpec part, bool withFiles) =>
         Fingerprint(spec with { Parts = [part] }, withFiles)
@@ -78,8 +79,8 @@ public static class RuntimeSpec
         );
 
     /// <summary>
-    /// Returns the parts that keep running when an instance is assigned a new spec, each with the version in which the part last
-    /// changed. See <see cref="Assignment.Unchanged"/>.
+    /// Returns the services (parts) that keep running when an instance is assigned a new spec, each with the spec version in
+    /// which it last changed. See <see cref="Assignment.Unchanged"/>.
     /// </summary>
     public static IReadOnlyDictionary<string, long> UnchangedParts(
         Assignment assignment,
@@ -110,7 +111,9 @@ public static class RuntimeSpec
     /// has the same runtime settings, that existing number is reused.
     /// </summary>
     /// <param name="before">The current component, or null if it does not exist.</param>
-    /// <param name="version">The spec's new version number, which is returned if nothing matches.</param>
+    /// <param name="version">
+    /// The spec's new version number. It is returned if no existing version has the same runtime settings.
+    /// </param>
     public static long VersionOf(
         ComponentSpec spec,
         long version,

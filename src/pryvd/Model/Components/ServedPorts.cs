@@ -3,9 +3,9 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Lists the ports of an instance that serve requests in two special cases. Normally a healthy instance serves on all its regular
-/// ports and an unhealthy instance on none, so nothing is listed. The first special case is a healthy part in an unhealthy
-/// instance. The second is a temporary process that serves on spare ports during a start-first update.
+/// Lists the ports on which an instance serves requests, if they cannot be inferred from its health. Normally the list is empty:
+/// a healthy instance serves on all its regular ports, and an unhealthy instance on none. There are two exceptions. An unhealthy
+/// instance may contain a healthy service (part). And during a start-first update, a temporary process serves on spare ports.
 /// </summary>
 /// <param name="Text">The serialized form: NAME=NUMBER pairs, sorted by name and separated by commas.</param>
 public sealed record ServedPorts(string Text)

@@ -9,7 +9,7 @@ public static class SpecLimits
     /// <summary>Maximum size of a spec's canonical JSON, in UTF-8 bytes.</summary>
     public const int Bytes = 64 << 10;
 
-    /// <summary>Maximum size of the canonical JSON of a component with parts.</summary>
+    /// <summary>Maximum size of the canonical JSON of a component that has several services (parts).</summary>
     public const int BytesWithParts = 1 << 20;
 
     public const int NameCharacters = 63;
@@ -38,7 +38,7 @@ public static class SpecLimits
 
     public const int Parts = 64;
 
-    /// <summary>Maximum number of processes of one part in an instance.</summary>
+    /// <summary>Maximum number of processes that one service (part) may run in an instance.</summary>
     public const int PartCount = 50;
 
     public const int Ports = 1_024;

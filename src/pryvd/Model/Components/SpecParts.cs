@@ -3,7 +3,7 @@ namespace Pryvd.Model.Components;
 /// <summary>The mechanism that starts and supervises instances.</summary>
 public enum Driver
 {
-    /// <summary>A child process of the guard, in its own process group.</summary>
+    /// <summary>The instance runs as a child of pryvd's supervisor (the guard process), in its own process group.</summary>
     Process,
 
     /// <summary>A transient systemd unit.</summary>
@@ -29,8 +29,8 @@ public enum HomePolicy
     Move,
 
     /// <summary>
-    /// The instance fails over to its standby once the node has been dead long enough to be presumed lost. If a running node is
-    /// drained, the instance moves as with <see cref="Move"/>.
+    /// If the node has been dead long enough to be presumed lost, the instance fails over to the standby copy of its data on
+    /// another node. If a running node is drained, the instance moves as with <see cref="Move"/>.
     /// </summary>
     Standby,
 }
@@ -54,7 +54,9 @@ public enum ArtifactFormat
 /// <param name="Name">The display name. For <see cref="ArtifactFormat.File"/> it is also the name on disk.</param>
 public sealed record ArtifactRef(string Sha256, long Size, ArtifactFormat Format, string Name);
 
-/// <summary>A container image. Its content is the component's artifact, which nodes download from each other.</summary>
+/// <summary>
+/// A container image. The image is stored as the component's program archive (artifact), which nodes download from each other.
+/// </summary>
 /// <param name="Name">The name given in the component file.</param>
 /// <param name="Id">The image id in container engines, the same on all nodes: sha256: and 64 digits.</param>
 /// <param name="Data">
@@ -69,7 +71,7 @@ public sealed record ImageSpec(string Name, string Id, IReadOnlyList<string> Dat
     public string? Group { get; init; }
 }
 
-/// <summary>A command that runs once for each version.</summary>
+/// <summary>A setup command that runs once for each version of a component.</summary>
 /// <param name="TimeoutMs">After this time the command is killed.</param>
 public sealed record PrepareStep(IReadOnlyList<string> Command, int TimeoutMs);
 
@@ -77,7 +79,7 @@ public sealed record PrepareStep(IReadOnlyList<string> Command, int TimeoutMs);
 /// <param name="Fixed">1 to 65535, or null if the cluster assigns a number that is unique on the node.</param>
 public sealed record PortSpec(string Name, int? Fixed)
 {
-    /// <summary>The part that owns the port, or empty if there are no parts.</summary>
+    /// <summary>The name of the component's service (part) that owns the port, or empty if the component has no parts.</summary>
     public string Part { get; init; } = "";
 
     /// <summary>
@@ -94,7 +96,7 @@ public sealed record PortSpec(string Name, int? Fixed)
     public PortProtocol Protocol { get; init; }
 
     /// <summary>
-    /// The number under which the port is reachable at the component's address in the private network, or null for the default.
+    /// The port number that clients use at the component's address in the private network, or null for the default.
     /// </summary>
     public int? Internal { get; init; }
 
@@ -113,7 +115,7 @@ public sealed record PortSpec(string Name, int? Fixed)
             : Exposure == PortExposure.Public;
 }
 
-/// <summary>The value of a port's key <c>public</c>.</summary>
+/// <summary>The value of a port's <c>public</c> setting in the component file.</summary>
 public enum PortExposure
 {
     Default,
@@ -128,17 +130,17 @@ public enum PortProtocol
     Both,
 }
 
-/// <summary>The stage that a part must reach before a dependent part starts.</summary>
+/// <summary>The stage that one service (part) of a component must reach before a dependent service starts.</summary>
 public enum PartStage
 {
     Running,
     Healthy,
 
-    /// <summary>The part has exited with code 0.</summary>
+    /// <summary>The service (part) has exited with code 0.</summary>
     Done,
 }
 
-/// <summary>Networks that a part can use instead of its instance's network.</summary>
+/// <summary>The networks that a service (part) can use instead of the network that its instance's containers share.</summary>
 public static class PartNetwork
 {
     public const string Node = "node";
@@ -153,7 +155,7 @@ public enum CheckKind
     Grpc,
     Command,
 
-    /// <summary>Like HTTP, for a port that serves only HTTPS.</summary>
+    /// <summary>A health check like the HTTP check, for a port that serves only HTTPS.</summary>
     Https,
 }
 

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Validation of the keys that concern the private network.</summary>
+/// <summary>Validation of the component file keys that configure the private network.</summary>
 public static partial class SpecRules
 {
     private const int MaxNetworks = 32;

@@ -1,11 +1,13 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Validation of components with parts.</summary>
+/// <summary>Validation of components that consist of several services (parts).</summary>
 public static partial class SpecRules
 {
     private const int MaxAddressLength = 45;
 
-    /// <summary>Name of the folder that contains each part's private (unshared) data folders.</summary>
+    /// <summary>
+    /// Name of the folder that holds the data folders that belong to a single service (part) and are not shared with other parts.
+    /// </summary>
     public const string PrivateFolders = "parts";
 
     private static IReadOnlyList<SpecError> ValidateWithParts(ComponentSpec spec, bool hasVars) =>
@@ -65,7 +67,7 @@ public static partial class SpecRules
         }
     }
 
-    /// <summary>Validates a part on its own.</summary>
+    /// <summary>Validates one service (part) of a component, without regard to the other parts.</summary>
     private static IEnumerable<SpecError> Part(ComponentSpec part, bool hasVars) =>
         [
             .. part.Driver == Driver.Systemd
@@ -94,7 +96,7 @@ public static partial class SpecRules
             .. Hooks(part, hasVars),
         ];
 
-    /// <summary>Validates a part's references to other parts.</summary>
+    /// <summary>Validates the references from one service (part) of a component to its other parts.</summary>
     private static IEnumerable<SpecError> PartReferences(ComponentSpec spec, ComponentSpec part)
     {
         if (part.Name == HookNames.Release && spec.Hooks.ContainsKey(HookNames.Release))
@@ -197,8 +199,9 @@ public static partial class SpecRules
         && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
-    /// Returns true if a data path in the container needs its own mount from the instance's data folder. A path needs no mount if
-    /// it lies inside another data path and has no folder name of its own. Its files are then stored in the outer path's folder.
+    /// Returns true if a data path in the container needs its own mount from the instance's data folder. No mount is needed if
+    /// the path lies inside another data path and no separate folder is named for it. Its files are then stored in the outer
+    /// path's folder.
     /// </summary>
     /// <param name="path">The path in the container.</param>
     /// <param name="all">All data paths.</param>
@@ -313,7 +316,9 @@ public static partial class SpecRules
             && text.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.')
         );
 
-    /// <summary>Returns a part that can never start because of a dependency cycle, or null if there is no cycle.</summary>
+    /// <summary>
+    /// Returns the name of a service (part) that can never start because of a dependency cycle, or null if there is no cycle.
+    /// </summary>
     private static string? FindDependencyCycle(ComponentSpec spec)
     {
         var remaining = spec.Parts.ToList();
@@ -323,7 +328,8 @@ public static partial class SpecRules
             ) > 0
         )
         {
-            // Each iteration removes the parts that do not depend on any remaining part.
+            // Each iteration removes the services (parts) whose dependencies have all been removed. Any that remain are blocked
+            // by a cycle.
         }
 
         return remaining.FirstOrDefault()?.Name;

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Validation of per-node components, standbys and schedules.</summary>
+/// <summary>Validation of the settings for running on every node, for standby copies of the data, and for schedules.</summary>
 public static partial class SpecRules
 {
     private const int ScheduleCharacters = 128;

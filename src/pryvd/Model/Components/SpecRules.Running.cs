@@ -159,7 +159,10 @@ public static partial class SpecRules
             .Concat(spec.Ports.Select(port => InstanceVariables.PortOf(port.Name)))
             .Concat(InstanceVariables.ForReplicas(spec));
 
-    /// <summary>A prepare step runs once for all instances of a version, so it cannot use per-instance variables.</summary>
+    /// <summary>
+    /// The variables that a setup command ('prepare' step) may use. Per-instance variables are excluded, because the command runs
+    /// once for all instances of a version.
+    /// </summary>
     private static IEnumerable<string> PrepareVariables =>
         InstanceVariables.Common.Except(InstanceVariables.PerInstance, StringComparer.Ordinal);
 

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Validation of parts that run on several nodes.</summary>
+/// <summary>Validation of a component's services (parts) that run on several nodes.</summary>
 public static partial class SpecRules
 {
     private static IEnumerable<SpecError> PartsOnSeveralNodes(ComponentSpec spec, bool hasVars)

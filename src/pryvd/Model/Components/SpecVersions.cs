@@ -3,10 +3,10 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Determines the version of the command set that nodes need in order to read a spec.</summary>
+/// <summary>Determines which version of the Raft command set nodes must support in order to read a component spec.</summary>
 public static class SpecVersions
 {
-    /// <summary>Returns the lowest version that supports the spec.</summary>
+    /// <summary>Returns the lowest version of the Raft command set that supports the spec.</summary>
     /// <param name="specJson">The spec as JSON. An unreadable spec needs no particular version, and is rejected when it is
     /// applied.</param>
     /// <param name="newest">The newest version that this build supports.</param>
@@ -27,7 +27,8 @@ public static class SpecVersions
     }
 
     /// <summary>
-    /// Returns true if a part has more than one process. Older nodes accept such a part but start only one process.
+    /// Returns true if any service (part) of the component runs more than one process. Older nodes accept such a spec but start
+    /// only one process.
     /// </summary>
     private static bool HasMultiProcessPart(JsonElement spec) =>
         spec.TryGetProperty("parts", out var parts)

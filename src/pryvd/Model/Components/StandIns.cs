@@ -10,8 +10,8 @@ namespace Pryvd.Model.Components;
 public static class StandIns
 {
     /// <summary>
-    /// The name suffix of the temporary processes (stand-ins) used in start-first updates. For an instance without parts, this is
-    /// the stand-in's entire part name.
+    /// The name suffix of the temporary processes (stand-ins) that serve requests during start-first updates. If the instance has
+    /// only one service, the suffix alone is the name of the temporary process.
     /// </summary>
     public const string Name = "stand-in";
 
@@ -26,8 +26,8 @@ public static class StandIns
     /// </summary>
     public const int MaxFinishMs = 30_000;
 
-    // The suffix that turns a port name into the name of its spare port. Regular port names cannot contain a slash, so the names
-    // never collide.
+    // The suffix that turns a port name into the name of the spare port used during a start-first update. Regular port names
+    // cannot contain a slash, so the names never collide.
     private const string SpareSuffix = "/spare";
 
     // Caches the derived assignments, so that callers can detect changes by reference equality.
@@ -41,14 +41,15 @@ public static class StandIns
         OwnersIn(assignment.Spec).Any() ? _cache.GetValue(assignment, Create) : [];
 
     /// <summary>
-    /// Returns the names of the parts that use the start-first update order. For a component without parts, the name is empty.
+    /// Returns the names of the component's services (parts) that use the start-first update order. For a component without
+    /// parts, the name is empty.
     /// </summary>
     public static IEnumerable<string> OwnersIn(ComponentSpec spec) =>
         spec.ProcessSpecs.Where(process => process.StartsFirst).Select(process => spec.Parts.Count > 0 ? process.Name : "");
 
     /// <summary>
-    /// Returns the maximum time that a start-first update deliberately waits before it starts the regular process of the new
-    /// version. This covers the health observation period, the proxy reload and the completion of open requests.
+    /// Returns the maximum time that a start-first update waits before it starts the permanent process of the new version. This
+    /// is the time needed to observe the temporary process's health, reload the proxies and finish open requests.
     /// </summary>
     public static int MaxHandoverMs(ComponentSpec spec) =>
         OwnersIn(spec).Any() ? spec.EffectiveUpdatePolicy.HealthyForMs + ProxyReloadMs + MaxFinishMs : 0;
@@ -56,7 +57,8 @@ public static class StandIns
     public static string NameOf(string part) => part.Length == 0 ? Name : $"{part}.{Name}";
 
     /// <summary>
-    /// Maps the name of a temporary start-first process (stand-in) to the name of its part. Any other name is returned unchanged.
+    /// Maps the name of a temporary process in a start-first update to the name of the service (part) that it stands in for. Any
+    /// other name is returned unchanged.
     /// </summary>
     public static string OwnerOf(string name)
     {

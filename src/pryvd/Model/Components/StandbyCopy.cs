@@ -1,7 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The status of a standby, as reported by the standby node. The status changes with every sync, so it is not replicated.
+/// The status of the standby copy of an instance's data, as reported by the node that stores the copy. The status changes with
+/// every sync, so it is not replicated.
 /// </summary>
 /// <param name="SnapshotTimeMs">Cluster time of the data in the standby, or 0 until the first sync completes.</param>
 /// <param name="PausedMs">How long the instance was paused for the last sync, or 0 if no pause was needed.</param>
@@ -10,13 +11,21 @@ public sealed record StandbyCopy(long SnapshotTimeMs, int PausedMs, string Error
 {
     public bool IsComplete => SnapshotTimeMs > 0;
 
-    /// <summary>The value of <see cref="Copies.DataHistory.Lineage"/> when the standby was synced.</summary>
+    /// <summary>
+    /// Identifies which write history of the instance's data the standby copy contains. This is the value of
+    /// <see cref="Copies.DataHistory.Lineage"/> at the time of the sync.
+    /// </summary>
     public long Lineage { get; init; }
 
-    /// <summary>The value of <see cref="Copies.DataHistory.StandbyTerm"/> when the standby was synced.</summary>
+    /// <summary>
+    /// Identifies the choice of standby node under which the copy was synced. This is the value of
+    /// <see cref="Copies.DataHistory.StandbyTerm"/> at the time of the sync.
+    /// </summary>
     public long Term { get; init; }
 
-    /// <summary>Cluster time of the oldest history snapshot on the standby node, or 0 if there is none.</summary>
+    /// <summary>
+    /// Cluster time of the oldest snapshot that the standby node keeps from earlier syncs, or 0 if there is none.
+    /// </summary>
     public long HistoryMs { get; init; }
 
     /// <summary>The data snapshot taken before an update, or null.</summary>

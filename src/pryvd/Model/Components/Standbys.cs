@@ -8,7 +8,10 @@ public static class Standbys
     public const int MinIntervalMs = 1_000;
     public const int MaxIntervalMs = SpecLimits.DayMs;
 
-    /// <summary>The standby sync interval for a component that needs a standby when no interval is configured.</summary>
+    /// <summary>
+    /// The default interval for syncing the standby copy. It applies if a component needs a standby but no interval is
+    /// configured.
+    /// </summary>
     private const int DefaultIntervalMs = 60_000;
 
     /// <summary>
@@ -16,7 +19,9 @@ public static class Standbys
     /// </summary>
     public static bool AreSupported(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
 
-    /// <summary>Returns the interval at which the standbys are updated, or 0 for no standbys.</summary>
+    /// <summary>
+    /// Returns the interval at which the standby copies of a component's data are updated, or 0 if the component has none.
+    /// </summary>
     public static int IntervalMs(Settings settings, ComponentSpec spec)
     {
         if (!AreSupported(spec))

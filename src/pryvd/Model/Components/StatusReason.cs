@@ -32,7 +32,7 @@ public enum StatusReason
     /// <summary>A template used a forbidden operation. Rendering will keep failing even if variables change.</summary>
     TemplateRefused,
 
-    /// <summary>The instance's version was verified.</summary>
+    /// <summary>The instance has passed the verification check for its version.</summary>
     Verified,
 
     /// <summary>The instance keeps running while the <c>release</c> hook of its new version runs.</summary>
@@ -53,8 +53,8 @@ public enum StatusReason
     CannotRestart,
 
     /// <summary>
-    /// The instance's data was restored from an older copy. The instance is deleting the data of users removed since then, and
-    /// does not serve requests yet.
+    /// The instance's data was restored from an older copy. The instance is now deleting the data of users who were removed after
+    /// that copy was made, and does not serve requests yet.
     /// </summary>
     DeletingRemovedUsers,
 

@@ -6,10 +6,14 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class StatusReasons
 {
-    /// <summary>Message fragment that goes between the file name and the cause of the error.</summary>
+    /// <summary>
+    /// Status text that is placed between the name of a file that could not be rendered and the cause of the error.
+    /// </summary>
     public const string PreviousFileInUse = "could not be rendered, so the previous file is still in use";
 
-    /// <summary>Message fragment that goes between a failed reload action and the cause of the error.</summary>
+    /// <summary>
+    /// Status text that is placed between the description of a failed reload action and the cause of the error.
+    /// </summary>
     public const string AfterFilesChanged = "after the instance's files changed";
 
     public const string TemplateRefused = "its template exceeds a limit: ";
@@ -22,7 +26,7 @@ public static class StatusReasons
 
     public const string HasRemovedUsers = "the data of removed users must be deleted first, which failed: ";
 
-    /// <summary>Message fragment that goes after the new version's number.</summary>
+    /// <summary>Status text that follows the number of a new version that has failed.</summary>
     public const string FailedPermanently = "failed and is not retried";
 
     /// <summary>Message fragment that goes between the port number and the name of the process that uses the port.</summary>

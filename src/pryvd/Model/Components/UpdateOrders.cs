@@ -1,6 +1,9 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Chooses the update order of compose services, and finds the updates that interrupt a route.</summary>
+/// <summary>
+/// Chooses whether compose services are updated start-first or stop-first, and finds updates that would leave a host name without
+/// a healthy instance.
+/// </summary>
 public static class UpdateOrders
 {
     /// <summary>

@@ -7,7 +7,7 @@ namespace Pryvd.Model.Components;
 /// <param name="HealthyForMs">How long an instance must stay healthy to count as updated.</param>
 /// <param name="DeadlineMs">Time within which an updated instance must become healthy, or it counts as failed.</param>
 /// <param name="Rollback">Whether a failed update is rolled back automatically.</param>
-/// <param name="Verify">The check that must pass on a canary, or null.</param>
+/// <param name="Verify">The check that verifies the new version on a canary instance, or null.</param>
 public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, int DeadlineMs, bool Rollback, CheckSpec? Verify)
 {
     /// <summary>Used when the component file has no update policy.</summary>
@@ -29,7 +29,7 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
         }
     }
 
-    /// <summary>The effective number of canaries. A verify check needs at least one.</summary>
+    /// <summary>The effective number of canary instances. It is at least one if the update has a verification check.</summary>
     public int Canaries => Verify is null ? Canary : Math.Max(1, Canary);
 }
 
@@ -39,6 +39,6 @@ public enum RollbackScope
     Nothing,
     Version,
 
-    /// <summary>The previous version and the data from before the update.</summary>
+    /// <summary>Both the component version and its data are rolled back to their state before the update.</summary>
     Data,
 }

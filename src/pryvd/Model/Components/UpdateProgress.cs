@@ -6,14 +6,14 @@ namespace Pryvd.Model.Components;
 /// <summary>The phase of an update or restart of a whole component.</summary>
 public enum UpdatePhase
 {
-    /// <summary>There is nothing to report.</summary>
+    /// <summary>No update or restart needs to be reported.</summary>
     None,
     Updating,
 
     /// <summary>The instances are restarting one after another.</summary>
     Restarting,
 
-    /// <summary>The update is waiting for an operator to promote it.</summary>
+    /// <summary>The update is waiting for an operator to approve (promote) the new version for the remaining instances.</summary>
     Waiting,
     Paused,
     Halted,
@@ -138,7 +138,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
                     + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
         }
 
-        // No operator is needed if the update has automatic rollback, because the rollback at the deadline ends the wait.
+        // With automatic rollback, no operator is needed: the update is rolled back when its deadline passes.
         var isLate = state.TimeMs - state.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
         var isAlone = !state.Nodes.Active.Any(node =>
             node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
@@ -186,7 +186,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
         subset
             .Select(assignment =>
-                // Ignore a status about a failed update if the instance has since been told to keep the version that it is
+                // Ignore a status that reports a failed update if the instance has since been assigned the version that it is
                 // already running.
                 running.StatusOf(assignment)
                     is { } status

@@ -15,7 +15,8 @@ public enum UpdateStage
     Rolling,
 
     /// <summary>
-    /// An operator has promoted the version. Instances are updated one after another, without waiting for each to stay healthy.
+    /// An operator has approved (promoted) the new version. Instances are updated one after another, without waiting for each to
+    /// stay healthy.
     /// </summary>
     Promoted,
 

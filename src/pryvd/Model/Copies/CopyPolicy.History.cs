@@ -6,12 +6,14 @@ namespace Pryvd.Model.Copies;
 /// <content>Decides how long the snapshots of earlier standby rounds are kept.</content>
 public static partial class CopyPolicy
 {
-    /// <summary>The separator between the instance id and the time in the name of a history folder.</summary>
+    /// <summary>
+    /// The separator between the instance id and the time in the folder name of a snapshot from an earlier standby sync.
+    /// </summary>
     public const string HistorySuffix = ".history-";
 
     /// <summary>
-    /// The number of most recent history snapshots that are all kept. Of the older snapshots, at most one per minute is kept.
-    /// This limits the size of the history when standbys are synced frequently.
+    /// This many of the most recent standby snapshots are all kept. Of the older snapshots, at most one per minute is kept. This
+    /// limits the size of the snapshot history when standbys are synced frequently.
     /// </summary>
     private const int MaxDenseRounds = 120;
 
@@ -28,8 +30,8 @@ public static partial class CopyPolicy
     public static long HistoryMs(ClusterState state) => SettingRule.StandbyHistoryHours.Read(state.Vars) * MsPerHour;
 
     /// <summary>
-    /// Returns true if disk space is so low that history snapshots must be deleted. The threshold for free space is a tenth of
-    /// the disk, limited by a fixed minimum and maximum.
+    /// Returns true if disk space is so low that snapshots of earlier standby syncs must be deleted. The threshold is a tenth of
+    /// the disk's size, clamped to a fixed minimum and maximum.
     /// </summary>
     public static bool IsShortForHistory(long freeBytes, long totalBytes) =>
         freeBytes < Math.Clamp(totalBytes / 10, MinHistoryFreeBytes, MaxHistoryFreeBytes);
@@ -64,9 +66,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns the expiry time of a history snapshot. The newest snapshot and the first snapshot of each hour are kept for the
-    /// whole history period. Any other snapshot is kept for up to an hour after the next one was taken, because a restore to any
-    /// time between the two needs it.
+    /// Returns the expiry time of a snapshot of an earlier standby sync. The newest snapshot and the first snapshot of each hour
+    /// are kept for the whole retention period. Any other snapshot is kept for up to an hour after the next one was taken,
+    /// because it is needed to restore to a time between the two.
     /// </summary>
     private static long HistoryExpiry(List<DataCopy> oldestFirst, int index, long historyMs)
     {

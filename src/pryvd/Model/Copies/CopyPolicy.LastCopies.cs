@@ -4,13 +4,15 @@ namespace Pryvd.Model.Copies;
 
 public enum LastCopyKind
 {
-    /// <summary>The standby of an instance whose main data folder is unavailable.</summary>
+    /// <summary>The standby copy of the data of an instance whose own data folder is unavailable.</summary>
     Standby,
 
-    /// <summary>A follower whose primary and other followers are unavailable.</summary>
+    /// <summary>The data of a follower replica whose primary and other followers are unavailable.</summary>
     Replica,
 
-    /// <summary>An old data folder left by an earlier operation. The instance's current data folder is unavailable.</summary>
+    /// <summary>
+    /// An old data folder left by an earlier operation, while the instance's current data folder is unavailable.
+    /// </summary>
     Retired,
 
     /// <summary>The data of an instance that was removed by scaling down.</summary>
@@ -21,8 +23,8 @@ public enum LastCopyKind
 }
 
 /// <summary>
-/// A copy of an instance's data, such as a standby, that is the only or the newest one still available. The data folder that an
-/// assigned instance currently uses is never reported this way.
+/// The only or the newest copy of an instance's data that is still available, such as a standby copy. This type never describes
+/// the data folder that an assigned instance currently uses.
 /// </summary>
 public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
 {
@@ -52,7 +54,10 @@ public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
 /// <summary>Determines which data would be lost if a node were removed.</summary>
 public static partial class CopyPolicy
 {
-    /// <summary>Returns the last remaining data copies on a node, based only on the cluster state.</summary>
+    /// <summary>
+    /// Returns the copies of instance data on a node that are the last ones remaining in the cluster. The result is based only on
+    /// the cluster state.
+    /// </summary>
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node)
     {
         var assigned = state.Running.Assignments.All.Select(assignment => LastCopyOn(state, node, assignment));
@@ -61,10 +66,12 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns the last remaining data copies on a node, checked against the folders that actually exist. Includes folders left
-    /// by earlier operations.
+    /// Returns the copies of instance data on a node that are the last ones remaining in the cluster. The result is checked
+    /// against the folders that actually exist, and includes folders left by earlier operations.
     /// </summary>
-    /// <param name="catalog">The data copies on all nodes that responded, which must include this node.</param>
+    /// <param name="catalog">
+    /// The data copies on all nodes that responded. The node being examined must be among those nodes.
+    /// </param>
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node, IReadOnlyList<DataCopy> catalog)
     {
         var retired = catalog
@@ -84,9 +91,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if this data copy prevents removing the node unless the operator passes an explicit flag. In two cases the
-    /// copy causes only a warning. The first is an unresponsive node, whose data cannot be transferred anyway. The second is a
-    /// component that an operator has deleted.
+    /// Returns true if the node may be removed only with an explicit flag, because it stores this last copy of an instance's
+    /// data. In two cases the operator gets only a warning: if the node is unresponsive, so that its data cannot be transferred
+    /// anyway, or if the component was deleted.
     /// </summary>
     public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
         IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Copies;
 
-/// <summary>Whether an instance may fail over to its standby automatically, and if not, why.</summary>
+/// <summary>Whether an instance may fail over automatically to the standby copy of its data, and if not, why.</summary>
 public enum StandbyVerdict
 {
     Allowed,
@@ -17,20 +17,21 @@ public enum StandbyVerdict
     TooOld,
 
     /// <summary>
-    /// The instance's node was restored from an older disk image, but that data may still be newer than the standby.
+    /// The instance's node was restored from an older disk image, but the data in that image may still be newer than the standby
+    /// copy.
     /// </summary>
     OlderThanHome,
 }
 
-/// <summary>Decides which copy of its data an instance may start from, and which copy may be overwritten.</summary>
+/// <summary>The rules for which copy of its data an instance may start from, and for which copies may be overwritten.</summary>
 public static partial class CopyPolicy
 {
     private const long DefaultMaxStandbyAgeMs = 3_600_000;
     private const long MaxMissedRounds = 3;
 
     /// <summary>
-    /// Returns true if the job id and generation in a data folder's marker file show that the folder is current and not an
-    /// outdated copy.
+    /// Returns true if a data folder is the instance's current one and not an outdated copy. The decision uses the job id and
+    /// generation recorded in the folder's marker file.
     /// </summary>
     public static bool MayStartFromHome(Assignment assignment, long job, long generation) =>
         job >= assignment.HomeJob && generation >= assignment.HomeFrom;
@@ -59,15 +60,15 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the node may take over an instance whose standby it stores. Draining nodes and nodes in maintenance also
-    /// qualify, because no other node stores the standby.
+    /// Returns true if an instance may fail over to this node, which stores the standby copy of its data. Draining nodes and
+    /// nodes in maintenance also qualify, because no other node stores that copy.
     /// </summary>
     public static bool AcceptsFailover(Node standbyNode) =>
         standbyNode.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>
-    /// Returns true if the standby is complete and still valid. A standby becomes invalid if, after its last sync, the instance's
-    /// data is replaced or its standby node is reassigned.
+    /// Returns true if the standby copy is complete and still valid. The copy becomes invalid if, after its last sync, the
+    /// instance's data is replaced or the instance's standby node is chosen anew.
     /// </summary>
     public static bool IsCurrent(Assignment assignment, StandbyCopy? copy) =>
         copy is { IsComplete: true } && copy.Lineage == assignment.History.Lineage && copy.Term == assignment.History.StandbyTerm;
@@ -98,10 +99,13 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the standby's snapshot time proves that the instance's node was restored from an older disk image.
+    /// Returns true if the standby copy is newer than the instance's own data. This proves that the instance's node was restored
+    /// from an older disk image.
     /// </summary>
-    /// <param name="homesMs">The last-used time recorded on the node's disk. Every standby sync updates this time before the sync
-    /// counts as complete.</param>
+    /// <param name="homesMs">
+    /// The time, recorded on the node's disk, at which its instance data was last in use. Every standby sync updates this time
+    /// before the sync counts as complete.
+    /// </param>
     public static bool ProvesOldDisk(ClusterState state, NodeId node, InstanceId instance, long homesMs, long standbyMs)
     {
         var disk = new OldDisk(homesMs, 0, default);
@@ -124,8 +128,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the instance must not start from its data on an older disk image, because newer or different data may
-    /// exist.
+    /// Returns true if the instance must not start from data that was restored from an older disk image, because newer or
+    /// different data may exist elsewhere.
     /// </summary>
     /// <param name="standbyMs">Snapshot time of the instance's standby. Null if unknown, in which case the standby may be
     /// newer.</param>
@@ -144,8 +148,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if a removed instance's data on an old disk image is outdated. The instance's standby or replicas may contain
-    /// data up to the time of the removal.
+    /// Returns true if a removed instance's data is outdated because it was restored from an old disk image. The instance's
+    /// standby copy or replicas may contain writes up to the time of the removal.
     /// </summary>
     public static bool IsOutdated(ClusterState state, OrphanedHome orphaned, OldDisk disk)
     {

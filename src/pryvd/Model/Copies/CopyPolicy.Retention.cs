@@ -4,13 +4,17 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Copies;
 
-/// <summary>Decides when copies of instance data are retired or deleted.</summary>
+/// <summary>Decides when copies of instance data are set aside for later deletion (retired) and when they are deleted.</summary>
 public static partial class CopyPolicy
 {
-    /// <summary>How long a retired data folder is retained, unless a job or a setting overrides the duration.</summary>
+    /// <summary>
+    /// How long a data folder that is no longer in use (retired) is kept, unless a job or a setting overrides the duration.
+    /// </summary>
     public const long DefaultRetentionMs = LostHome.DefaultRetentionMs;
 
-    /// <summary>The separator between the instance id and the job id in the name of a retired data folder.</summary>
+    /// <summary>
+    /// The separator between the instance id and the job id in the name of a data folder that is no longer in use (retired).
+    /// </summary>
     public const string RetiredSuffix = ".moved-";
 
     /// <summary>Minimum time for which a data copy is retained after it was last needed.</summary>
@@ -23,8 +27,8 @@ public static partial class CopyPolicy
     private const string RestoreKind = "restore";
 
     /// <summary>
-    /// Returns a decision for each data copy that must be retired, updated or deleted. Deleting is safe only if the cluster state
-    /// is up to date.
+    /// Returns a decision for each data copy that must be set aside (retired), given a new expiry time or reason, or deleted.
+    /// Deleting is safe only if the cluster state is up to date.
     /// </summary>
     /// <param name="copies">All data copies on one node.</param>
     /// <param name="runningSinceMs">
@@ -62,8 +66,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the instance that owns this data copy now runs on another node. A machine that was removed from the
-    /// cluster may then delete the data after a waiting period.
+    /// Returns true if the instance that owns this data copy now runs on another node. If this machine was removed from the
+    /// cluster, it may then delete the copy after a waiting period.
     /// </summary>
     /// <param name="elsewhere">The instances that are healthy on other nodes.</param>
     public static bool IsSuperseded(DataCopy copy, IReadOnlyCollection<string> elsewhere) =>
@@ -90,8 +94,8 @@ public static partial class CopyPolicy
         !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
 
     /// <summary>
-    /// Returns true if the node must retain its pre-update snapshot of the instance, even if the node no longer stores the
-    /// standby.
+    /// Returns true if the node must keep its snapshot of the instance's data from before an update, even if the node no longer
+    /// stores the instance's standby copy.
     /// </summary>
     public static bool NeedsPreUpdateCopy(ClusterState state, InstanceId instance, NodeId node, long nowMs)
     {
@@ -109,7 +113,7 @@ public static partial class CopyPolicy
     public static bool HasPreUpdateCopyExpired(ClusterState state, InstanceId instance, NodeId node, long copyMs, long nowMs) =>
         nowMs - copyMs > DefaultRetentionMs && !IsUpdating(state, instance) && !NeedsPreUpdateCopy(state, instance, node, nowMs);
 
-    /// <summary>Completes the record of a scanned data folder with information from the cluster state.</summary>
+    /// <summary>Adds information from the cluster state to the record of a data folder that was found on disk.</summary>
     public static DataCopy Describe(DataCopy copy, ClusterState state, long nowMs)
     {
         if (copy.Instance is not { } instance || copy.Role is not (CopyRole.Home or CopyRole.Standby))
@@ -147,7 +151,10 @@ public static partial class CopyPolicy
         };
     }
 
-    /// <summary>Returns true if the data copy is complete and its marker file confirms that it belongs to the instance.</summary>
+    /// <summary>
+    /// Returns true if the data copy is complete and belongs to the instance. Ownership is read from the marker file inside the
+    /// folder.
+    /// </summary>
     public static bool IsGood(DataCopy copy) =>
         copy is { IsComplete: true, HasMarker: true, Role: not (CopyRole.Staging or CopyRole.Trash or CopyRole.Orphaned) };
 
@@ -160,8 +167,8 @@ public static partial class CopyPolicy
             return false;
         }
 
-        // After a move, the staging folder on the target node already counts as the instance's data. The folder is only renamed
-        // when the instance first starts there.
+        // After a move, the temporary (staging) folder on the target node already holds the instance's current data. The folder
+        // keeps its temporary name until the instance first starts there.
         if (copy.Role == CopyRole.Staging && HomeLocation(state, instance) != (copy.Node, copy.Job))
         {
             return false;
@@ -180,7 +187,8 @@ public static partial class CopyPolicy
     {
         var assignment = AssignmentOfCopy(state, copy);
 
-        // A running instance continues to use its data folder even if the marker file has since been deleted or damaged.
+        // A running instance continues to use its data folder even if the file that identifies the folder (its marker file) has
+        // since been deleted or damaged.
         var runsHere =
             assignment?.Node == copy.Node
             && assignment.Wanted
@@ -255,8 +263,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the data copy belongs to a component whose data was purged. Returns false for staging folders: a backup
-    /// that is being restored contains an old marker file and would be mistaken for purged data.
+    /// Returns true if the data copy belongs to a component whose data was purged. Always returns false for temporary (staging)
+    /// folders. Such a folder may hold a backup that is being restored, and the backup's old marker file would make it look like
+    /// purged data.
     /// </summary>
     private static bool IsCopyPurged(ClusterState state, DataCopy copy)
     {
@@ -370,8 +379,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Decides whether to delete an expired data copy. If the copy may still be needed to recover the instance, its expiry is
-    /// extended instead. The copy is therefore also kept for a while after the recovery.
+    /// Decides whether to delete an expired data copy. If the copy may still be needed to recover the instance, its expiry time
+    /// is extended instead. The extension also keeps the copy for a while after the instance has recovered.
     /// </summary>
     private static RetentionDecision? DecideExpiry(DataCopy copy, RetentionContext context)
     {
@@ -443,7 +452,8 @@ public static partial class CopyPolicy
         state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
 
     /// <summary>
-    /// Returns the move job that copied this data folder to another node, or null if the instance continued without the data.
+    /// Returns the move job that copied this data folder to another node. Returns null if the instance continued on another node
+    /// without this data.
     /// </summary>
     private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) =>
         JobsOn(state, home.Instance!.Value)

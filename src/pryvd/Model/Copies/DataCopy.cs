@@ -7,7 +7,10 @@ public sealed record DataCopy
 {
     public required NodeId Node { get; init; }
 
-    /// <summary>The path below <c>homes</c>, such as <c>core/0.moved-17</c>.</summary>
+    /// <summary>
+    /// The folder's path relative to the node's <c>homes</c> directory, which holds all instance data. For example,
+    /// <c>core/0.moved-17</c>.
+    /// </summary>
     public required string Folder { get; init; }
 
     public required CopyRole Role { get; init; }
@@ -27,29 +30,35 @@ public sealed record DataCopy
     /// </summary>
     public string Tree { get; init; } = "";
 
-    /// <summary>The path, relative to <c>homes</c>, that contains the instance's files.</summary>
+    /// <summary>The path of the folder with the instance's files, relative to the node's <c>homes</c> directory.</summary>
     public string DataFolder => Tree.Length == 0 ? Folder : $"{Folder}/{Tree}";
 
     public CopyReason Reason { get; init; }
 
     /// <summary>
-    /// Id of the job associated with this folder, or 0. The job is either writing the folder, has replaced it with other data, or
-    /// is promoting it from a standby to the instance's data folder.
+    /// Id of the job associated with this folder, or 0. That job is writing the folder, has replaced it with other data, or is
+    /// turning it from a standby copy into the instance's data folder.
     /// </summary>
     public long Job { get; init; }
 
-    /// <summary>Whether the folder contains a readable marker file that belongs to this cluster.</summary>
+    /// <summary>Whether the folder contains a readable identification file (marker file) that names this cluster.</summary>
     public bool HasMarker { get; init; }
 
-    /// <summary>Id of the job that moved the data to the node where the instance ran, as recorded in the marker file.</summary>
+    /// <summary>
+    /// Id of the job that moved the data to the node where the instance ran. Read from the file that identifies the data folder
+    /// (its marker file).
+    /// </summary>
     public long HomeJob { get; init; }
 
-    /// <summary>The assignment generation under which the data folder was created, as recorded in the marker file.</summary>
+    /// <summary>
+    /// The generation of the instance's assignment when the data folder was created. Read from the file that identifies the
+    /// folder (its marker file).
+    /// </summary>
     public long Generation { get; init; }
 
     /// <summary>
-    /// Identifies the data's write history. All copies of the same data share a lineage, and a restore starts a new lineage. 0 if
-    /// unknown.
+    /// A number that identifies the data's write history. All copies of the same data have the same number, and a restore assigns
+    /// a new one. 0 if unknown.
     /// </summary>
     public long Lineage { get; init; }
 
@@ -76,7 +85,7 @@ public sealed record DataCopy
 
 public enum CopyRole
 {
-    /// <summary>The folder in which the instance runs, or ran last on this node.</summary>
+    /// <summary>The instance's own data folder, which it uses now or used when it last ran on this node.</summary>
     Home,
 
     /// <summary>A temporary folder used by a move, a restore or a backup.</summary>
@@ -84,7 +93,7 @@ public enum CopyRole
 
     Standby,
 
-    /// <summary>The data from before an update, kept inside the folder of a standby.</summary>
+    /// <summary>A snapshot of the data from before an update, stored inside the folder of the standby copy.</summary>
     PreUpdate,
 
     /// <summary>A snapshot from an earlier standby sync. It shares disk blocks with the current standby.</summary>
@@ -116,7 +125,7 @@ public enum CopyReason
     /// <summary>A restore or an operator replaced the instance's data.</summary>
     Replaced,
 
-    /// <summary>The node is no longer the instance's standby node.</summary>
+    /// <summary>The folder was a standby copy, but this node no longer stores the instance's standby.</summary>
     FormerStandby,
 
     /// <summary>The instance was removed by scaling down or by deleting its component.</summary>
@@ -129,7 +138,7 @@ public enum CopyReason
 
     Unreadable,
 
-    /// <summary>The folder's marker file belongs to another cluster or another instance.</summary>
+    /// <summary>The file that identifies the folder (its marker file) names another cluster or another instance.</summary>
     Foreign,
 
     UnknownName,

@@ -1,7 +1,8 @@
 namespace Pryvd.Model.Copies;
 
 /// <summary>
-/// The replicated history of an instance's data. The history is retained after the instance is deleted or scaled down.
+/// Records when an instance's data was last replaced and when its standby node was chosen. The record is replicated, and is kept
+/// after the instance is deleted or scaled down.
 /// </summary>
 public sealed record DataHistory
 {
@@ -18,14 +19,20 @@ public sealed record DataHistory
     public long ReplacedMs { get; init; }
 
     /// <summary>
-    /// Log index at which the current standby node was chosen. Standby data synced under an earlier value is stale.
+    /// Log index at which the current standby node was chosen. A standby copy that was synced while this property had an earlier
+    /// value is stale.
     /// </summary>
     public long StandbyTerm { get; init; }
 
-    /// <summary>The previous standby node. Set until the new standby node has completed its first sync.</summary>
+    /// <summary>
+    /// The node that stored the standby copy before the current one was chosen. Set only until the new node has completed its
+    /// first sync.
+    /// </summary>
     public NodeId? PreviousStandby { get; init; }
 
-    /// <summary>The <see cref="StandbyTerm"/> of <see cref="PreviousStandby"/>.</summary>
+    /// <summary>
+    /// The log index at which <see cref="PreviousStandby"/> was chosen as the standby node (see <see cref="StandbyTerm"/>).
+    /// </summary>
     public long PreviousStandbyTerm { get; init; }
 
     /// <summary>

@@ -9,7 +9,7 @@ public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, Da
 
 public enum RetentionAction
 {
-    /// <summary>Rename the data folder of an instance that now runs on another node.</summary>
+    /// <summary>Set the data folder aside by renaming it, because its instance now runs on another node.</summary>
     Retire,
 
     /// <summary>Store a new expiry time or retention reason for the data copy.</summary>
@@ -17,7 +17,9 @@ public enum RetentionAction
 
     Delete,
 
-    /// <summary>The data folder is due to be retired or deleted, but a file system is mounted inside the folder.</summary>
+    /// <summary>
+    /// The data folder should be renamed or deleted, but a file system mounted inside the folder prevents this.
+    /// </summary>
     Blocked,
 }
 

@@ -23,7 +23,9 @@ public sealed record Job
     /// <summary>The job number, or 0 until the job has been started.</summary>
     public long Id { get; init; }
 
-    /// <summary>The kind of operation, such as <c>drain</c>. Its steps are defined in the folder Operations.</summary>
+    /// <summary>
+    /// The kind of operation, such as <c>drain</c>. The steps of each kind are defined in the Operations source folder.
+    /// </summary>
     public required string Kind { get; init; }
 
     /// <summary>The objects that this job has locked against other jobs, such as <c>node/n2</c>.</summary>
@@ -50,7 +52,7 @@ public sealed record Job
 
     public long ChangedMs { get; init; }
 
-    /// <summary>Index of the command that last changed the job.</summary>
+    /// <summary>Log index of the command that last changed the job.</summary>
     public LogIndex Changed { get; init; }
 
     public bool IsOpen => State is JobState.Running or JobState.Waiting or JobState.Halted or JobState.Cancelling;
@@ -68,10 +70,10 @@ public sealed record Job
 /// <summary>The result of a job step: the job's new record, and the node changes that are applied atomically with it.</summary>
 public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
 {
-    /// <summary>Decisions about instances that are applied together with the step.</summary>
+    /// <summary>Actions on instances, such as stopping or moving them, that are applied atomically with the job step.</summary>
     public ImmutableArray<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Moves of users between instances that are applied together with the step.</summary>
+    /// <summary>Reassignments of application users to other instances that are applied atomically with the job step.</summary>
     public ImmutableArray<UserHomeChange> Users { get; init; } = [];
 
     /// <summary>The items that the step backed up, as keys of <see cref="ClusterState.Backups"/>.</summary>
@@ -80,7 +82,7 @@ public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
     /// <summary>The change to the cloned component that is applied atomically with the job step, or null.</summary>
     public CloneChange? CloneChange { get; init; }
 
-    /// <summary>True if the step only needs Raft leadership to be transferred to another node.</summary>
+    /// <summary>True if the only thing that the job step needs is a transfer of Raft leadership to another node.</summary>
     public bool NeedsOtherLeader { get; init; }
 }
 
@@ -108,10 +110,10 @@ public enum JobState
 }
 
 /// <summary>
-/// Reassigns a user to another instance as part of a job step. The change is rejected if the source or target instance has
-/// stopped or moved since the step was evaluated.
+/// Changes, as part of a job step, which instance stores a user's data. The change is rejected if the source or target instance
+/// has stopped or moved since the step was evaluated.
 /// </summary>
-/// <param name="Key">The key of the <see cref="Users.UserName"/>.</param>
+/// <param name="Key">The lookup key of the user's name (see <see cref="Users.UserName"/>).</param>
 /// <param name="FromGeneration">Assignment generation of the source instance.</param>
 /// <param name="ToGeneration">Assignment generation of the target instance.</param>
 public sealed record UserHomeChange(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)

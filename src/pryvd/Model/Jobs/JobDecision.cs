@@ -3,8 +3,11 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A job's decision about an instance, with the versions of the records that the decision is based on.</summary>
-/// <param name="Instance">An instance that has an assignment.</param>
+/// <summary>
+/// An action that a job requests for an instance, such as stopping or moving it. Includes the versions of the records on which
+/// the job based the request.
+/// </summary>
+/// <param name="Instance">The instance to act on. It must be assigned to a node.</param>
 /// <param name="Action">One of the action constants of this type.</param>
 /// <param name="Reason">An explanation for operators.</param>
 public sealed record JobDecision(InstanceId Instance, string Action, string Reason)
@@ -38,14 +41,19 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>For a move, the port numbers on the target node.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
-    /// <summary>For a failover, the snapshot time of the standby. Set since command set version 5.</summary>
+    /// <summary>
+    /// For a failover, the point in time that the standby copy of the data represents. Set only from version 5 of the Raft
+    /// command set on.
+    /// </summary>
     public long CopySnapshotTimeMs { get; init; }
 
     public required long ComponentVersion { get; init; }
 
     public required LogIndex AssignmentChanged { get; init; }
 
-    /// <summary>For a promotion, the index of the last change to the current primary's assignment.</summary>
+    /// <summary>
+    /// When a replica is promoted to primary: the log index of the last change to the current primary's assignment.
+    /// </summary>
     public LogIndex PrimaryChanged { get; init; }
 
     /// <summary>For a move, the index of the last change to the target node's record.</summary>

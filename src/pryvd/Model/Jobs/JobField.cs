@@ -34,7 +34,7 @@ public static class JobField
     /// </summary>
     public static JobField<long> Integer(string key) => new(key, text => ParseInteger(text) ?? 0, FormatInteger);
 
-    /// <summary>Declares an optional instance id field. A null value is not stored.</summary>
+    /// <summary>Declares an optional integer field. A null value is not stored.</summary>
     public static JobField<long?> OptionalInteger(string key) =>
         new(key, ParseInteger, number => number is null ? "" : FormatInteger(number.Value));
 
@@ -42,7 +42,7 @@ public static class JobField
     public static JobField<TimeSpan> Duration(string key) =>
         new(key, text => TimeSpan.FromMilliseconds(ParseInteger(text) ?? 0), time => FormatInteger((long)time.TotalMilliseconds));
 
-    /// <summary>Declares an optional instance id field. A null value is not stored.</summary>
+    /// <summary>Declares an optional integer field. A null value is not stored.</summary>
     public static JobField<InstanceId?> Instance(string key) => new(key, ParseInstance, instance => instance?.ToString() ?? "");
 
     /// <summary>Declares a field with a list of strings, which must not contain spaces. An empty list is not stored.</summary>

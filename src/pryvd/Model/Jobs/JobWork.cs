@@ -6,7 +6,7 @@ namespace Pryvd.Model.Jobs;
 /// <summary>A task that a node must carry out once for a job.</summary>
 public sealed record JobWork
 {
-    /// <summary>Runs <see cref="Command"/>.</summary>
+    /// <summary>The task that runs the shell command line in <see cref="Command"/>.</summary>
     public const string Run = "run";
 
     /// <summary>Reboots the machine. The task is done when the machine is back.</summary>
@@ -31,35 +31,37 @@ public sealed record JobWork
     public const string Copy = "copy";
 
     /// <summary>
-    /// Prepares the standby of the job's instance to become the active data folder. The result is the standby's snapshot time, in
-    /// milliseconds of cluster time.
+    /// Prepares the standby copy of an instance's data to become the instance's data folder. The task's result is the copy's
+    /// snapshot time, in milliseconds of cluster time.
     /// </summary>
     public const string Take = "take";
 
     /// <summary>Runs a hook of the job's instance. <see cref="Command"/> names the hook.</summary>
     public const string Hook = "hook";
 
-    /// <summary>Copies the data of the job's user to an instance on this node.</summary>
+    /// <summary>Copies the data of the user that the job concerns to an instance on this node.</summary>
     public const string UserCopy = "user-copy";
 
-    /// <summary>Runs a hook for the job's user. <see cref="Command"/> names the hook and the instance.</summary>
+    /// <summary>
+    /// Runs a hook on the data of the user that the job concerns. <see cref="Command"/> names the hook and the instance.
+    /// </summary>
     public const string UserHook = "user-hook";
 
     /// <summary>Backs up the data of the user that <see cref="Command"/> names.</summary>
     public const string UserSave = "user-save";
 
-    /// <summary>Downloads a backup of the job's user to this node.</summary>
+    /// <summary>Downloads a backup of one user's data to this node. The job identifies the user.</summary>
     public const string UserFetch = "user-fetch";
 
-    /// <summary>Saves the current data of the job's user and replaces it with the downloaded backup.</summary>
+    /// <summary>Saves one user's current data and replaces it with the downloaded backup. The job identifies the user.</summary>
     public const string UserPut = "user-put";
 
-    /// <summary>Rolls the data of the job's user back to what was saved before the restore.</summary>
+    /// <summary>Undoes the restore of one user's data by reinstating the data that was saved before the restore.</summary>
     public const string UserBack = "user-back";
 
     /// <summary>
-    /// Deletes the backups of the job's user. Also reports how long the backups of the instances in <see cref="Command"/> are
-    /// retained.
+    /// Deletes the backups of one user's data. Also reports how long the backups of the instances named in <see cref="Command"/>
+    /// are retained.
     /// </summary>
     public const string UserForget = "user-forget";
 
@@ -102,8 +104,8 @@ public sealed record JobWork
         long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
 
     /// <summary>
-    /// Returns a synthetic instance id under which a job's commands are run and logged. The id cannot collide with a component
-    /// name.
+    /// Returns a synthetic instance id under which a job's commands are run and logged. The id cannot collide with the id of a
+    /// real instance.
     /// </summary>
     public static InstanceId RunOf(long job) => new(string.Create(CultureInfo.InvariantCulture, $"{RunPrefix}{job}"), 0);
 

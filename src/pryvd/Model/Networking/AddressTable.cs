@@ -14,8 +14,8 @@ public sealed record AddressTable
     public static readonly AddressTable Empty = new();
 
     /// <summary>
-    /// Number of reserved offsets at the start of each half of the address range. They cover the network address and the address
-    /// at which a node reaches its own instances.
+    /// Number of addresses that are reserved at the start of each half of the private network's range. They include the network
+    /// address and the address at which a node reaches its own instances.
     /// </summary>
     private const int Reserved = 2;
 

@@ -3,8 +3,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Networking;
 
 /// <summary>The settings of a cluster's private network.</summary>
-/// <param name="First">The first address of its range. The lower half of the range is for nodes and containers, and the upper
-/// half is for the stable addresses of components.</param>
+/// <param name="First">
+/// The first address of the network's range. The lower half of the range is for nodes and containers, and the upper half is for
+/// the stable addresses of components.
+/// </param>
 /// <param name="Port">The UDP port of WireGuard on every node.</param>
 public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
 {

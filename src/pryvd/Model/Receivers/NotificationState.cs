@@ -4,14 +4,18 @@ using Pryvd.Model.Alerts;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// Records which notifications were sent to a receiver, so that a new leader can resume. The state is saved after each message.
-/// It is also saved while a message is delayed, in case an alert resolves before it is sent.
+/// Records which notifications were sent to a receiver, so that a new leader can continue where the previous one stopped. The
+/// state is saved after each message. It is also saved while a message is delayed, so that an alert that resolves during the
+/// delay is not forgotten.
 /// </summary>
 /// <param name="Receiver">Name of the receiver.</param>
 /// <param name="Error">Why the last messages could not be delivered, or empty after a successful delivery.</param>
 /// <param name="SentMs">Cluster time at which the last message was delivered.</param>
 /// <param name="DelayMs">Minimum time between the last message and the next.</param>
-/// <param name="Open">Alerts that are active, or whose resolution has not been sent, by <see cref="Notice.Key"/>.</param>
+/// <param name="Open">
+/// The alerts that are still active, and the resolved alerts whose resolution has not been sent yet. Keyed by
+/// <see cref="Notice.Key"/>.
+/// </param>
 public sealed record NotificationState(
     string Receiver,
     string Error,
@@ -20,15 +24,18 @@ public sealed record NotificationState(
     ImmutableSortedDictionary<string, OpenAlert> Open
 )
 {
-    /// <summary>Maximum number of open alerts. Further alerts are sent when others have resolved.</summary>
+    /// <summary>
+    /// Maximum number of unresolved alerts that are tracked for one receiver. Further alerts are sent only after others have
+    /// resolved.
+    /// </summary>
     public const int MaxOpen = 1_000;
 
     public const int MaxErrorLength = 300;
 
-    /// <summary>Prefix of the error while the receiver's setting cannot be read.</summary>
+    /// <summary>Prefix of the error message that is stored while the notification receiver's setting cannot be read.</summary>
     private const string UnreadablePrefix = "its setting cannot be read: ";
 
-    /// <summary>Prefix of the error after a mail that reached only some of its recipients.</summary>
+    /// <summary>Prefix of the error message that is stored after a mail reached only some of its recipients.</summary>
     private const string RejectedPrefix = "not delivered to all addresses: ";
 
     public static NotificationState Initial(string receiver) =>
@@ -49,5 +56,5 @@ public sealed record NotificationState(
 
 /// <summary>An alert that is being tracked for a receiver.</summary>
 /// <param name="SinceMs">Cluster time at which the alert began.</param>
-/// <param name="IsNotified">Whether the receiver has been notified of it.</param>
+/// <param name="IsNotified">Whether the receiver has been notified of the alert.</param>
 public readonly record struct OpenAlert(long SinceMs, bool IsNotified);

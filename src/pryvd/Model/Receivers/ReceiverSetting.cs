@@ -42,10 +42,13 @@ public sealed record ReceiverSetting
     /// <summary>Arguments of a command.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    /// <summary>If not empty, only notices about these components are sent. Groups and kinds filter in the same way.</summary>
+    /// <summary>
+    /// If not empty, only alerts about these components are sent. The filters for node groups and alert categories work in the
+    /// same way.
+    /// </summary>
     public IReadOnlyList<string> Components { get; init; } = [];
 
-    /// <summary>Filters by node group.</summary>
+    /// <summary>If not empty, only alerts that concern these node groups are sent.</summary>
     public IReadOnlyList<string> Groups { get; init; } = [];
 
     public IReadOnlyList<string> Kinds { get; init; } = [];
@@ -57,7 +60,10 @@ public sealed record ReceiverSetting
     /// <summary>Returns the variables of all receivers. Their values are encrypted.</summary>
     public static IEnumerable<ExtraVar> In(VarTable vars) => vars.InScope(VarScope.Cluster).Where(item => IsKey(item.Name.Key));
 
-    /// <summary>Returns true if the notice passes the receiver's filters and is not about its own failure.</summary>
+    /// <summary>
+    /// Returns true if the alert passes the receiver's filters. Alerts about this receiver itself are excluded, except the alert
+    /// that one of its mail recipients was rejected.
+    /// </summary>
     public bool Matches(ClusterState state, Notice notice) =>
         (Kinds.Count == 0 || Kinds.Contains(notice.Kind.Word()))
         && (Components.Count == 0 || ComponentsOf(notice).Any(Components.Contains))
@@ -81,7 +87,7 @@ public sealed record ReceiverSetting
                 .Select(assignment => state.Nodes.Find(assignment.Node)?.Group ?? "");
 }
 
-/// <summary>How a notification is sent. The lower-case names are keys of the setting.</summary>
+/// <summary>How a notification is sent. The lower-case name of each value is a key in the receiver's JSON setting.</summary>
 public enum ReceiverType
 {
     Mail,
@@ -97,7 +103,8 @@ public enum ReceiverType
     Command,
 
     /// <summary>
-    /// A dead man's switch: it is called regularly while the cluster is healthy, and alerts operators when the calls stop.
+    /// A dead man's switch: an external service that pryvd calls regularly while the cluster is healthy. The service alerts
+    /// operators when the calls stop.
     /// </summary>
     Alive,
 }

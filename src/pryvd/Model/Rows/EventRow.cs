@@ -16,12 +16,15 @@ public static class EventRow
     /// Serializes the event for a new version of a variable. The row stores only the key of that version in the variable history
     /// table. The variable's name and values are read from that table.
     /// </summary>
-    /// <param name="history">The history key of the new version.</param>
+    /// <param name="history">The key of the variable's new version in the variable history table.</param>
     public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) =>
         WriteHeader(item, scratch).Text("history", history).Close();
 
     /// <summary>Parses a row.</summary>
-    /// <param name="valuesOf">Returns the old and new value of a variable event, given its history key and log index.</param>
+    /// <param name="valuesOf">
+    /// Returns the old and new value of a changed variable, given the key of its row in the variable history table and the
+    /// event's log index.
+    /// </param>
     public static Event Read(string key, string json, Func<string, LogIndex, (Utf8Text Old, Utf8Text New)> valuesOf) =>
         RowReader.Read(key, json, row =>
         {
@@ -46,7 +49,7 @@ public static class EventRow
             );
         });
 
-    /// <summary>Extracts the variable from a history key.</summary>
+    /// <summary>Extracts the variable's name from the key of a row in the variable history table.</summary>
     /// <param name="history">A key of the form <c>VERSION:SCOPE:KEY</c>.</param>
     private static EventSubject SubjectOf(string history) =>
         VarName.TryParse(history[(history.IndexOf(':') + 1)..], out var name)

@@ -7,7 +7,7 @@ public sealed class RowChanges
 {
     private readonly List<RowChange> _changes = [];
 
-    /// <summary>A reusable JSON writer for row values. It is safe to reuse because the Put method copies its bytes.</summary>
+    /// <summary>A reusable JSON writer for row values. Reuse is safe because the Put method copies the written bytes.</summary>
     public CanonicalJson Scratch { get; } = new();
 
     public int Count => _changes.Count;

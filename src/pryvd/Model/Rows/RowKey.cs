@@ -5,7 +5,9 @@ namespace Pryvd.Model.Rows;
 /// <summary>Formats short-lived row keys into a caller's buffer, without allocating.</summary>
 public static class RowKey
 {
-    /// <summary>Large enough for any key. The longest consists of a scope, a variable key and a version.</summary>
+    /// <summary>
+    /// A buffer length that is large enough for any row key. The longest key consists of a scope, a variable key and a version.
+    /// </summary>
     public const int BufferLength = 512;
 
     /// <summary>Formats a key and returns the used part of the buffer.</summary>

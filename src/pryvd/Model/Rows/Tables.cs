@@ -6,7 +6,9 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The replicated tables: their names, their row keys, and their location in the in-memory state.</summary>
+/// <summary>
+/// Defines the replicated tables: their names, their row keys, and where their rows are kept in the in-memory state.
+/// </summary>
 public static class Tables
 {
     private static readonly List<Table> Registered = [];

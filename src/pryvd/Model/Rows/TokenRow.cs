@@ -46,8 +46,8 @@ public static class TokenRow
         });
 
     /// <summary>
-    /// Returns how many nodes the token has admitted. Rows of single-use tokens store no counters, so that their format is the
-    /// same in all versions.
+    /// Returns how many nodes have joined with the token. For a single-use token, the row stores no counter, so that its format
+    /// is the same in all pryvd versions.
     /// </summary>
     private static int UsesOf(RowReader row)
     {

@@ -7,8 +7,8 @@ namespace Pryvd.Model.Rows;
 
 /// <summary>
 /// Serializes a row of the 'former_users' table, which stores a tombstone for each user removed from an instance. The key
-/// <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts an instance's tombstones in order of removal. Pruned tombstones are replaced by
-/// one summary row with the key <c>COMPONENT/ORDINAL/~</c>, which sorts last.
+/// <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts an instance's tombstones in order of removal. When old tombstones are pruned,
+/// one summary row replaces them. Its key is <c>COMPONENT/ORDINAL/~</c>, which sorts last.
 /// </summary>
 public static class UserTombstoneRow
 {
@@ -18,8 +18,8 @@ public static class UserTombstoneRow
         string.Create(CultureInfo.InvariantCulture, $"{epoch.Value:D10}:{index.Value:D19}");
 
     /// <summary>
-    /// Returns true if the position is empty or precedes the log entry. The epoch is ignored, because indexes continue across
-    /// epochs.
+    /// Returns true if a log position of the form EPOCH:INDEX is empty or precedes the given log entry. The epoch is ignored,
+    /// because log indexes continue across epochs.
     /// </summary>
     public static bool IsBefore(string position, LogIndex entry) =>
         !(

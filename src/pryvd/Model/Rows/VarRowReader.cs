@@ -7,7 +7,8 @@ namespace Pryvd.Model.Rows;
 
 /// <summary>
 /// Reads many rows of the 'vars' table quickly, because building a JSON document for each row would dominate startup time. Fields
-/// are read in the order in which <see cref="VarRow"/> writes them. Rows with the same scope or actor share one object for it.
+/// are read in the order in which <see cref="VarRow"/> writes them. Equal scopes and equal actors are shared between rows instead
+/// of being allocated again.
 /// </summary>
 public sealed class VarRowReader
 {

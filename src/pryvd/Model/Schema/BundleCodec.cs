@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Schema;
 
-/// <summary>The file and storage format of a bundle.</summary>
+/// <summary>
+/// Defines how a bundle (files that are distributed with a container component) is written in component files and stored in the
+/// cluster state.
+/// </summary>
 internal static class BundleCodec
 {
     public static readonly RecordCodec<BundleSpec> Bundle = new RecordCodec<BundleSpec>(new BundleSpec("", "", "", 0))

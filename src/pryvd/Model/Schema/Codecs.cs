@@ -23,8 +23,8 @@ internal static class Codecs
     };
 
     /// <summary>
-    /// The codec for the 'rollback' key, which accepts a boolean or 'data'. This field stores only whether rollback is enabled at
-    /// all.
+    /// The codec for the 'rollback' key, which accepts a boolean or 'data'. The stored JSON field records only whether rollback
+    /// is enabled, not whether it includes the data.
     /// </summary>
     public static readonly FieldCodec<RollbackScope> Rollback = new ScalarCodec<RollbackScope>(
         new EitherSchema(new BooleanSchema(), new KeywordSchema(["data"])),

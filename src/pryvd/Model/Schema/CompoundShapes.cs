@@ -153,7 +153,8 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
 
     /// <summary>Reports required keys that are missing.</summary>
     /// <param name="meant">
-    /// The keys that appear with a spelling mistake. They already have an error and are not also reported as missing.
+    /// The keys that the file contains in misspelled form. An error is already reported for the misspelling, so they are not also
+    /// reported as missing.
     /// </param>
     private IEnumerable<SchemaError> CheckRequiredKeys(YamlMap map, HashSet<string> meant) =>
         Keys.Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))

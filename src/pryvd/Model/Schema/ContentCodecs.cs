@@ -180,8 +180,8 @@ internal static class ContentCodecs
         );
 
     /// <summary>
-    /// Reads the 'data' key. Its value is a map of folder names to container paths, a list of container paths, or the folder name
-    /// for a plain process.
+    /// Reads the 'data' key of a component file. Its value is a map of folder names to container paths, a list of container
+    /// paths, or a single folder name if the program is not a container.
     /// </summary>
     public static ComponentSpec WithData(ComponentSpec spec, YamlMap file) =>
         file.Find("data") switch

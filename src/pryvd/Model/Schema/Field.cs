@@ -8,7 +8,8 @@ namespace Pryvd.Model.Schema;
 internal enum KeyScope
 {
     /// <summary>
-    /// The key is allowed wherever a process is described: in each part, or at the top level of a component without parts.
+    /// The key is allowed wherever a process is described: in each of a component's services (parts), or at the top level of a
+    /// component that has no parts.
     /// </summary>
     Process,
     Component,
@@ -18,7 +19,7 @@ internal enum KeyScope
 /// <summary>One field of a record: a key in component files, a stored value, or both.</summary>
 internal sealed class Field<T>
 {
-    /// <summary>A marker that is passed in place of a default description to make a key required.</summary>
+    /// <summary>A special value that marks a key as required. Pass it in place of the description of the key's default.</summary>
     public const string Required = "required";
 
     /// <summary>The field's key in component files, or null if the field is set through other keys.</summary>
@@ -27,12 +28,12 @@ internal sealed class Field<T>
     /// <summary>Help text in Markdown.</summary>
     public string Meaning { get; init; } = "";
 
-    /// <summary>Describes the default that applies if the key is absent, or empty if there is none.</summary>
+    /// <summary>Describes the default value that applies if the key is absent. Empty if there is no default.</summary>
     public string DefaultText { get; init; } = "";
 
     public KeyScope Scope { get; init; }
 
-    /// <summary>The name in the stored JSON, or empty if the field is stored under other names.</summary>
+    /// <summary>The field's name in the stored JSON, or empty if its value is stored in other fields.</summary>
     public string StoredName { get; init; } = "";
 
     /// <summary>The release that introduced the field, or 0 for the upcoming release.</summary>
@@ -54,7 +55,7 @@ internal sealed class Field<T>
 
     public Func<T, T, bool> IsSame { get; init; } = (_, _) => true;
 
-    /// <summary>Returns the record with this field reset.</summary>
+    /// <summary>A function that returns the record with this field reset to its default.</summary>
     public Func<T, T> Reset { get; init; } = record => record;
 
     public Func<JsonElement, uint, uint> RequiredVersion { get; init; } = (_, _) => 1;

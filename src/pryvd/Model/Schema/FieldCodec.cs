@@ -23,14 +23,14 @@ internal abstract class FieldCodec<T>
     /// <param name="defaultValue">The default for whatever the file omits.</param>
     public virtual T Read(YamlNode node, T defaultValue) => Read(node);
 
-    /// <summary>Returns null if the value equals the default.</summary>
+    /// <summary>Converts the value to YAML. Returns null if the value equals the default.</summary>
     public virtual YamlNode? Write(T value, T defaultValue) => IsSame(value, defaultValue) ? null : Write(value);
 
     public virtual bool IsSame(T one, T other) => EqualityComparer<T>.Default.Equals(one, other);
 
     /// <summary>
-    /// Returns the command set version that nodes need to read the stored value. A value that no release supports yet requires
-    /// the newest version.
+    /// Returns the version of the Raft command set that nodes need to read the stored value. A value that no published release
+    /// supports yet requires the newest version.
     /// </summary>
     public virtual uint RequiredVersion(JsonElement stored, uint newest) => 1;
 }

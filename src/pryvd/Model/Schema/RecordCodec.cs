@@ -49,10 +49,10 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     /// <param name="meaning">Help text in Markdown.</param>
     /// <param name="defaultDescription">Describes the default. If null, the default value itself is shown.</param>
     /// <param name="stored">The name in storage, if it differs from the key.</param>
-    /// <param name="always">The release since which the field is stored in every record.</param>
+    /// <param name="always">The pryvd release from which the field is always stored, even if it has its default value.</param>
     /// <param name="since">
-    /// The release since which the field is stored when it differs from the default. If no release is given here or in the
-    /// parameter 'always', the upcoming release is assumed.
+    /// The pryvd release from which the field is stored if it differs from the default. If neither this parameter nor 'always' is
+    /// given, the upcoming release is assumed.
     /// </param>
     /// <param name="isHotReloadable">True if the field can change without a restart. Any other change restarts instances.</param>
     /// <param name="scope">The sections of a file in which the key is allowed.</param>

@@ -65,7 +65,8 @@ internal static class SpecFields
     };
 
     /// <summary>
-    /// The keys that describe a process. In a component with parts, these keys belong in each part instead of at the top level.
+    /// The component file keys that describe a process. If a component has several services (parts), these keys belong in each
+    /// part instead of at the top level.
     /// </summary>
     public static readonly IReadOnlyList<string> ProcessKeys =
     [
@@ -75,7 +76,9 @@ internal static class SpecFields
             .Where(name => name != "resources"),
     ];
 
-    /// <summary>Returns the fields that a component or a part may have in a file.</summary>
+    /// <summary>
+    /// Returns the fields that a component file allows for a whole component or for one of its services (parts).
+    /// </summary>
     public static IEnumerable<Field<ComponentSpec>> Keys(KeyScope kind) =>
         Table.Fields.Where(field => field.Key is not null && (field.Scope == KeyScope.Process || field.Scope == kind));
 
@@ -679,7 +682,10 @@ internal static class SpecFields
             .AddStored("owner", Codecs.Word, s => s.Owner, (s, owner) => s with { Owner = owner }, isHotReloadable: true);
     }
 
-    /// <summary>A scheduled component is run-once by default.</summary>
+    /// <summary>
+    /// Reads the 'run' key, which says whether the component runs continuously, once, or once after each boot. A component with a
+    /// schedule runs once by default.
+    /// </summary>
     private static ComponentSpec WithRun(ComponentSpec spec, YamlMap file) =>
         file.Text("run", file.Find("schedule") is null ? "" : Once) switch
         {

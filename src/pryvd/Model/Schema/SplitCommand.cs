@@ -12,7 +12,7 @@ internal sealed record SplitCommand(IReadOnlyList<string> Arguments, string Rema
 {
     private const string Operators = ";&|<>";
 
-    /// <summary>Returns null if a quote is not closed.</summary>
+    /// <summary>Splits a command string into arguments. Returns null if a quote is not closed.</summary>
     public static SplitCommand? Split(string text)
     {
         var arguments = new List<string>();

@@ -4,8 +4,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// Wraps a codec whose allowed values were extended after version 0.3. Until 0.6: values that 0.3 nodes reject require command
-/// set version 4.
+/// Wraps a codec whose set of allowed values was extended after pryvd 0.3. Until 0.6: values that 0.3 nodes reject require
+/// version 4 of the Raft command set.
 /// </summary>
 /// <param name="codec">The wrapped codec.</param>
 /// <param name="isLegacyCompatible">Returns true if 0.3 nodes accept the stored value.</param>

@@ -3,7 +3,9 @@ namespace Pryvd.Model.Schema;
 /// <summary>A position in a file. Line and column count from 1.</summary>
 public readonly record struct SourcePosition(int Line, int Column)
 {
-    /// <summary>Null for the main file, otherwise the referenced file that contains the position.</summary>
+    /// <summary>
+    /// The name of the referenced file that contains this position, or null if the position is in the main file.
+    /// </summary>
     public string? File { get; init; }
 }
 

@@ -94,7 +94,9 @@ internal static class NameNormalizer
         }
     }
 
-    /// <summary>Sorts marks by combining class, because marks on different sides of a letter may be typed in any order.</summary>
+    /// <summary>
+    /// Sorts Unicode combining marks by combining class, because marks on different sides of a letter may be typed in any order.
+    /// </summary>
     private static void SortMarks(List<char> decomposed)
     {
         for (var i = 1; i < decomposed.Count; i++)

@@ -8,7 +8,7 @@ namespace Pryvd.Model.Users;
 /// Records which instance of a component stores a user's data. There may be a million users, so these records are stored only on
 /// disk.
 /// </summary>
-/// <param name="Key">The key of the <see cref="UserName"/>.</param>
+/// <param name="Key">The lookup key of the user's name (see <see cref="UserName"/>).</param>
 /// <param name="Name">The text of the user's name.</param>
 /// <param name="Home">The number of the instance that stores the user's data.</param>
 /// <param name="Changed">Index of the command that last changed the record.</param>

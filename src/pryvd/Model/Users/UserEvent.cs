@@ -17,7 +17,8 @@ public static class UserEvent
     public static string SubjectOf(string component, string key) => $"{Subject}{component}/{key}";
 
     /// <summary>
-    /// Returns the identifier that jobs use for a user's data on an instance other than the user's home instance.
+    /// Returns the identifier that jobs use for a copy of a user's data on an instance other than the one to which the user is
+    /// assigned.
     /// </summary>
     public static string CopyOf(InstanceId instance, string key) => $"{Subject}{instance}/{key}";
 

@@ -33,14 +33,14 @@ public sealed record UserName(string Text, string Key)
     }
 
     /// <summary>
-    /// Returns the lookup key of a name. The key of a name's prefix is a prefix of the name's key, so keys can be used for prefix
-    /// searches.
+    /// Returns the lookup key of a name. If one name starts with another, its key also starts with the other's key, so keys can
+    /// be used for prefix searches.
     /// </summary>
     public static string KeyOf(string text) => Skeleton(NameNormalizer.Normalize(text));
 
     /// <summary>
-    /// Returns true if a replicated command may store the name. This rule must never change, whereas <see cref="Parse"/> may
-    /// become stricter.
+    /// Returns true if a replicated command may store this user name. This rule must never change, whereas <see cref="Parse"/>
+    /// may become stricter.
     /// </summary>
     public static bool IsStorable(string text) =>
         text.Length > 0

@@ -6,13 +6,13 @@ namespace Pryvd.Model.Users;
 /// Records that a user was removed from an instance or moved away. Backups and standbys of the instance may still contain the
 /// user's data, and may be restored later.
 /// </summary>
-/// <param name="Key">The key of the <see cref="UserName"/>.</param>
-/// <param name="Name">The user's name, which is passed to the hook.</param>
+/// <param name="Key">The lookup key of the user's name (see <see cref="UserName"/>).</param>
+/// <param name="Name">The user's name, which is passed to the hook that deletes the user's data.</param>
 /// <param name="RemovedAt">Log position of the removal, in a form that sorts as text.</param>
 /// <param name="TimeMs">Cluster time of the removal.</param>
 /// <param name="IsDeletionPending">
-/// Whether the instance still had the user's data after the removal. This happens if the instance was not running or stored a
-/// read replica.
+/// Whether the instance still had the user's data after the user was removed. This happens if the instance was not running, or if
+/// it stored a read replica of that data.
 /// </param>
 public sealed record UserTombstone(
     InstanceId Instance,
@@ -23,7 +23,10 @@ public sealed record UserTombstone(
     bool IsDeletionPending
 )
 {
-    /// <summary>Creates the summary tombstone that replaces all pruned tombstones of an instance.</summary>
+    /// <summary>
+    /// Creates the single summary record that replaces an instance's old records of removed users (tombstones) when they are
+    /// pruned.
+    /// </summary>
     public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) =>
         new(
             instance,

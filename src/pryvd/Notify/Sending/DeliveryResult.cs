@@ -38,7 +38,8 @@ internal sealed record DeliveryResult(bool IsDelivered, string Text)
         );
         var url = Uri.TryCreate(setting.To, UriKind.Absolute, out var uri) && setting.Type != ReceiverType.Command ? uri : null;
 
-        // Header values are also masked without their first word, which is often 'Bearer'.
+        // Also mask each header value without its first word, so that the token in 'Bearer TOKEN' is masked even if it appears
+        // alone.
         string[] secrets =
         [
             setting.Password,

@@ -41,7 +41,8 @@ internal static class MailSender
             using var client = new TolerantSmtpClient { CheckCertificateRevocation = false };
             if (IsLoopback(server.Host) || security == SecureSocketOptions.StartTlsWhenAvailable)
             {
-                // Mail servers often have self-signed certificates, and opportunistic TLS cannot stop an impersonator anyway.
+                // Accept any certificate. Mail servers often have self-signed certificates, and opportunistic TLS does not
+                // protect against an impersonated server anyway.
                 client.ServerCertificateValidationCallback = (_, _, _, _) => true;
             }
 
@@ -85,8 +86,8 @@ internal static class MailSender
     }
 
     /// <summary>
-    /// Chooses the TLS mode. A password is never sent over the network unencrypted. A local mail server needs no TLS and has no
-    /// certificate for localhost.
+    /// Chooses the TLS mode. A password is never sent over the network unencrypted. TLS is not used for a mail server on this
+    /// machine, which would have no valid certificate for localhost.
     /// </summary>
     private static SecureSocketOptions SecurityOf(ReceiverSetting setting, HostAndPort server) =>
         (setting.User.Length > 0, IsLoopback(server.Host)) switch
@@ -126,7 +127,10 @@ internal static class MailSender
         return message;
     }
 
-    /// <summary>Sends to the accepted recipients if the server rejects some addresses permanently. By default, one rejection cancels the mail.</summary>
+    /// <summary>
+    /// An SMTP client that still sends to the accepted recipients if the server rejects some addresses permanently. The base
+    /// class would cancel the whole mail.
+    /// </summary>
     private sealed class TolerantSmtpClient : SmtpClient
     {
         private const int FirstPermanentError = 500;
@@ -137,7 +141,7 @@ internal static class MailSender
         {
             if ((int)response.StatusCode < FirstPermanentError)
             {
-                // A temporary error fails the whole mail, so that the retry reaches this recipient too.
+                // On a temporary error, fail the whole mail, so that the retry also reaches this recipient.
                 base.OnRecipientNotAccepted(message, mailbox, response);
             }
 

@@ -16,15 +16,16 @@ using Pryvd.Sessions;
 namespace Pryvd.Notify.Sending;
 
 /// <summary>
-/// Records incidents and sends notifications from the leader. Polls the alerts that the status command shows and delivers to each
-/// receiver independently, so that a slow receiver does not delay the others.
+/// Runs on the leader to record incidents and send notifications. It polls the same alerts that the status command shows. Each
+/// receiver is served independently, so that a slow receiver does not delay the others.
 /// </summary>
 internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls leader, RunCommand run)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The wait between scans is at least this many times the duration of a scan, so a large cluster is scanned less often.
+    /// The pause between two scans for alerts is at least this many times as long as one scan takes. A large cluster is therefore
+    /// scanned less often.
     /// </summary>
     private const int IdleFactor = 50;
 
@@ -41,10 +42,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     private Term _term;
     private TimeSpan _lastScanDuration;
 
-    /// <summary>Monotonic time since the start.</summary>
+    /// <summary>Monotonic time since this notifier was started.</summary>
     private TimeSpan Elapsed => host.Clock.GetElapsedTime(_started);
 
-    /// <summary>Runs until the session ends.</summary>
+    /// <summary>Sends notifications until this node's cluster session ends.</summary>
     public async Task RunAsync()
     {
         using var sender = new NotificationSender(run);
@@ -92,7 +93,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     {
         if (!session.Leads)
         {
-            // The next leader resends anything that was sent but not recorded.
+            // Discard the delivery state. The next leader resends any notification that was sent but not recorded in the cluster
+            // state.
             _sessions.Clear();
             return;
         }
@@ -114,7 +116,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var items = ReceiverSetting.In(state.Vars).ToList();
         await RemoveDeletedReceiversAsync(state, items);
 
-        // Record incidents only if the cluster version already supports them. Raising the version would prevent a downgrade.
+        // Record incidents only if the cluster version already supports them. The version is not raised for this purpose, because
+        // that would prevent a downgrade.
         var mayRecord = state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
         if (items.Count == 0 && !mayRecord)
         {
@@ -283,8 +286,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
         else if (receiver.Scheduler.MayTry(now) && IsRepeatDue(receiver, wants, now))
         {
-            // After an error, Alertmanager is called even without alerts, to test whether it is reachable again. pryvd's silences
-            // are not applied, because Alertmanager has its own silences and would treat omitted alerts as resolved.
+            // After a delivery error, call Alertmanager even if there are no alerts, to test whether it is reachable again.
+            // Silenced alerts are sent too, because Alertmanager has its own silences and would treat omitted alerts as resolved.
             var alerts = _alerts
                 .Firing.Where(wants)
                 .Select(alert => alert with { SinceMs = _alerts.SinceMs(alert, session.Time.NowMs) })
@@ -364,7 +367,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     }
 
     /// <summary>This leader's delivery state for one receiver.</summary>
-    /// <param name="Setting">Null while the setting cannot be read.</param>
+    /// <param name="Setting">The receiver's setting, or null while it cannot be read.</param>
     private sealed record ReceiverSession(string Name, ReceiverSetting? Setting, long Version, NotificationScheduler Scheduler)
     {
         public Task<(DeliveryResult Answer, Notification? Letter)>? Sending { get; set; }

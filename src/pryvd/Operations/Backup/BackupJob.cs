@@ -25,7 +25,7 @@ public static class BackupJob
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
 
     /// <summary>
-    /// One character per finished item, which encodes the item's result. Unlike the texts in <see cref="Failures"/> and
+    /// The result of each finished backup item, encoded as one character per item. Unlike the texts in <see cref="Failures"/> and
     /// <see cref="Inconsistent"/>, this field is never truncated.
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
@@ -81,7 +81,7 @@ public static class BackupJob
             .Distinct(StringComparer.Ordinal)
             .Prepend(Cluster);
 
-    /// <summary>The instances in <see cref="Everything"/>.</summary>
+    /// <summary>Returns the instances that a full backup includes (see <see cref="Everything"/>).</summary>
     public static IEnumerable<InstanceId> Scheduled(ClusterState state) =>
         Everything(state)
             .Select(name => InstanceId.TryParse(name, out var instance) ? instance : (InstanceId?)null)
@@ -224,8 +224,8 @@ public static class BackupJob
 
     /// <summary>
     /// Checks the progress of the current item's backup. The job fails if the cluster's epoch has changed, which means that the
-    /// cluster was restored from a backup. The restored state still contains the job that created that backup, and the job must
-    /// not continue.
+    /// cluster was restored from a backup. That backup contains the unfinished job that created it, and this job must not resume
+    /// after the restore.
     /// </summary>
     private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
         !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal)

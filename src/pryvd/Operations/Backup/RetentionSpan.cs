@@ -6,7 +6,8 @@ namespace Pryvd.Operations;
 public static class RetentionSpan
 {
     /// <summary>
-    /// Days added to the backup retention period, because a node may come back with old data on its disk for this long.
+    /// Extra days added to the backup retention period. They allow for a node that stays offline for up to this long and then
+    /// returns with old data on its disk.
     /// </summary>
     private const int DaysOfDisks = 183;
 
@@ -29,7 +30,8 @@ public static class RetentionSpan
     }
 
     /// <summary>
-    /// Returns the maximum length of a retention period in days. For the "last" rule, backups are assumed to be manual or daily.
+    /// Returns the maximum number of days that one period of a retention rule (such as "weekly") covers. For the "last" rule,
+    /// backups are assumed to be manual or daily.
     /// </summary>
     private static int DaysOf(string age) =>
         age switch

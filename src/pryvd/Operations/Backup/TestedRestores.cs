@@ -11,6 +11,8 @@ public static class TestedRestores
 {
     public static string KeyOf(InstanceId instance) => $"tested/{instance.First}";
 
-    /// <summary>Returns the cluster time of the last successful test or restore, or 0.</summary>
+    /// <summary>
+    /// Returns the cluster time at which a backup of the instance was last tested or restored successfully, or 0.
+    /// </summary>
     public static long LastMs(ClusterState state, InstanceId instance) => state.Backups.GetValueOrDefault(KeyOf(instance));
 }

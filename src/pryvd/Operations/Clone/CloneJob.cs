@@ -5,14 +5,14 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Copies data into the instances of a newly cloned component, one at a time, and waits until they are healthy. The planner first
-/// places the instances in the stopped state, and starts each one when its data has arrived. If the data cannot be copied, the
-/// clone is deleted.
+/// Copies data into the instances of a newly cloned component, one at a time, and waits until they are healthy. The cluster's
+/// planner first assigns the instances to nodes without starting them. It starts each instance once its data has arrived. If the
+/// data cannot be copied, the clone is deleted.
 /// </summary>
 public static class CloneJob
 {
     /// <summary>
-    /// The source value that selects the original instance's current data, rather than a backup or a retained copy.
+    /// The data source name that selects the original instance's current data, rather than a backup or an older copy.
     /// </summary>
     public const string Live = "live";
 
@@ -29,7 +29,7 @@ public static class CloneJob
     /// <summary>The number of the clone's instances whose data has been copied so far.</summary>
     private static readonly JobField<long> Filled = JobField.Integer("filled");
 
-    /// <summary>The data copy or backup that is being copied into the clone's current instance.</summary>
+    /// <summary>The data copy or backup that is currently being copied into one of the clone's instances.</summary>
     private static readonly JobField<string> Source = JobField.Text("copy");
 
     /// <summary>A notice for the operator about the copied data.</summary>
@@ -54,7 +54,7 @@ public static class CloneJob
 
     public static readonly JobKind Kind = new("clone", [.. CopySteps, new("start", Start)]);
 
-    /// <summary>Returns the change that creates the clone together with its job.</summary>
+    /// <summary>Returns the state change that creates both the cloned component and the job that copies its data.</summary>
     /// <param name="sources">One source for each instance, or none if the component keeps no data.</param>
     public static JobChange Create(ComponentSpec clone, IReadOnlyList<string> sources)
     {

@@ -10,13 +10,13 @@ namespace Pryvd.Operations;
 /// <summary>
 /// Validates a request to clone a component or to try an update on a clone (a rehearsal), and converts the request into a job.
 /// </summary>
-/// <param name="Current">The spec of the component version that currently uses the original's data.</param>
+/// <param name="Current">The spec of the component version that currently uses the data to be cloned.</param>
 /// <param name="Next">For a rehearsal (a trial update on a clone), the new spec to try. Otherwise null.</param>
 internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Current, ComponentSpec? Next)
 {
     /// <summary>
-    /// Maximum length of the spec that is stored in the job. It is below the job's size limit, to leave room for the job's other
-    /// values.
+    /// Maximum length of the component spec that is stored in the job record. It is below the size limit of a job record, to
+    /// leave room for the job's other values.
     /// </summary>
     private const int MaxSpecCharacters = Limits.JobCharacters - (16 << 10);
 

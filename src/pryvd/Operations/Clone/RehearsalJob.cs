@@ -98,8 +98,8 @@ public static class RehearsalJob
             return halted.Detail;
         }
 
-        // The planner normally enforces a deadline for each instance. This overall timeout also ends an update that the planner
-        // does not monitor.
+        // The cluster's planner normally enforces an update deadline for each instance. This overall timeout is needed for
+        // updates that the planner does not monitor.
         var policy = clone.Spec.EffectiveUpdatePolicy;
         var releaseMs = clone.Spec.Hooks.GetValueOrDefault(HookNames.Release)?.TimeoutMs ?? 0;
         var limitMs = releaseMs + ((clone.Spec.Count + 1L) * (policy.DeadlineMs + policy.HealthyForMs));

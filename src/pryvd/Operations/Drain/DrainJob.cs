@@ -107,8 +107,8 @@ public static class DrainJob
     }
 
     /// <summary>
-    /// Returns an instance whose standby must still be moved off this node, or null. A standby is ignored if no other node could
-    /// store it.
+    /// Returns an instance whose standby copy must still be moved off this node, or null. A standby copy is ignored if no other
+    /// node could store it.
     /// </summary>
     private static Assignment? AwaitedStandby(StepInput input, Node node)
     {

@@ -5,15 +5,15 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Moves instances with <c>home: move</c> or <c>home: standby</c> off a draining node. Each instance is moved by a separate job,
-/// and only a few jobs run at a time.
+/// Moves instances together with their data off a draining node, if their component file sets <c>home: move</c> or <c>home:
+/// standby</c>. Each instance is moved by a separate job, and only a few jobs run at a time.
 /// </summary>
 public static class DrainMoves
 {
     private const int MaxConcurrentMoves = 2;
     private static readonly JobField<bool> Automatic = JobField.Flag("by_itself");
 
-    /// <summary>Delay after a move that failed or was cancelled.</summary>
+    /// <summary>How long to wait before retrying a move that failed or was cancelled.</summary>
     private const long RetryDelayMs = 60_000;
 
     /// <summary>Returns true if the instance's data is moved together with the instance when its node is drained.</summary>
@@ -45,7 +45,8 @@ public static class DrainMoves
     public static Job CreateJob(Assignment assignment) => MoveJob.Create(assignment.Instance, to: null).With(Automatic, true);
 
     /// <summary>
-    /// The retry delay applies only after automatic moves. An earlier move that an operator requested is unrelated to this drain.
+    /// Whether another attempt to move the instance may start. The retry delay applies only after an automatic move, because a
+    /// move that an operator requested is unrelated to this drain.
     /// </summary>
     private static bool IsRetryDue(ClusterState state, Job? last, long timeMs) =>
         last is null or { State: JobState.Done }

@@ -6,11 +6,11 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Ends jobs whose instance is on a dead node, so that they do not delay a failover. Such a job can neither finish nor undo its
-/// steps. If the node comes back, it does the usual cleanup: it deletes partially copied data and resumes frozen writes.
+/// steps. If the node comes back, the node deletes partially copied data and resumes frozen writes by itself.
 /// </summary>
 public static class JobPreemption
 {
-    /// <summary>Returns the open job that must be preempted before the instance can fail over, or null.</summary>
+    /// <summary>Returns the unfinished job that must be ended before the instance can fail over, or null.</summary>
     public static Job? BlockingJob(ClusterState state, Assignment assignment)
     {
         var job = JobRules.OpenJobOn(state, assignment.Instance);
@@ -19,7 +19,7 @@ public static class JobPreemption
             return null;
         }
 
-        // A failover job is preempted only if it has already moved the instance and the new node has also died.
+        // A failover job is ended early only if it has already moved the instance and the new node has also died.
         var isPendingFailover = job.Kind == FailoverJob.Kind.Name && assignment.HomeJob != job.Id;
         return isPendingFailover ? null : job;
     }
@@ -39,7 +39,9 @@ public static class JobPreemption
         return job with { State = JobState.Failed, Work = null, Message = message };
     }
 
-    /// <summary>Cancels a job without undoing its steps. Returns null unless one of its instances is on a dead node.</summary>
+    /// <summary>
+    /// Cancels a job without undoing its steps, if one of the job's instances is on a dead node. Otherwise returns null.
+    /// </summary>
     public static Job? Abandon(ClusterState state, Job job)
     {
         var stranded = job

@@ -47,8 +47,8 @@ public static class JobRules
     {
         if (job.State == JobState.Halted && IsLost(job, input))
         {
-            // The instance's node was removed from the cluster. The job can only end, so it does not wait for an operator's
-            // approval.
+            // The instance's node was removed from the cluster, so the job has nothing left to do but end. Do not wait for an
+            // operator's approval.
             return Next(Approve(job), input) is { Job.IsOpen: false } end ? end : null;
         }
 
@@ -97,7 +97,7 @@ public static class JobRules
     /// <summary>Returns the lock name that reserves an instance for one job.</summary>
     public static string SubjectOf(InstanceId instance) => $"{InstanceSubject}{instance}";
 
-    /// <summary>Returns the instance in a job's lock name, or null if the lock is not for an instance.</summary>
+    /// <summary>Returns the instance that a job's lock name refers to, or null if the lock is not for an instance.</summary>
     public static InstanceId? InstanceOf(string subject) =>
         subject.StartsWith(InstanceSubject, StringComparison.Ordinal)
         && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance)
@@ -198,8 +198,8 @@ public static class JobRules
     }
 
     /// <summary>
-    /// Starts the next step within the same change. If the finished step changed nodes, instances or users, the next step waits
-    /// until those changes are applied.
+    /// Starts the job's next step in the same state change as the step that just finished. If the finished step changed nodes,
+    /// instances or users, the next step waits until those changes are applied.
     /// </summary>
     private static JobChange StartNextStep(Job job, StepResult result, StepInput input) =>
         result.Nodes.Count + result.Instances.Count + result.Users.Count == 0
@@ -239,8 +239,8 @@ public static class JobRules
         };
 
     /// <summary>
-    /// Returns the change to apply for a job that is still waiting. Returns null if the step changed nothing: neither the job's
-    /// record or message, nor any node, instance or user.
+    /// Returns the state change for a job whose current step has not finished. Returns null if the step did not change the job's
+    /// record, its message, or any node, instance or user.
     /// </summary>
     private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
         result.Job is not null
@@ -264,7 +264,7 @@ public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 /// <param name="Undo">Undoes the step, even if it was only partly done. Null if there is nothing to undo.</param>
 /// <param name="IsFinal">From this step on, the job cannot be cancelled.</param>
 /// <param name="LocksSubjects">During this step, nothing else may start, stop or move the job's instances.</param>
-/// <param name="LocksOtherSubjects">Locks all of the job's instances except the first.</param>
+/// <param name="LocksOtherSubjects">If true, all of the job's instances except the first are locked during this step.</param>
 public sealed record JobStep(
     string Name,
     Func<Job, StepInput, StepResult> Do,

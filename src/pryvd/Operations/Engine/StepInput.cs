@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>The inputs of a step, other than the job itself.</summary>
+/// <summary>The cluster information that a job step reads, in addition to the job's own record.</summary>
 public sealed record StepInput
 {
     public required ClusterState State { get; init; }
@@ -18,16 +18,19 @@ public sealed record StepInput
 
     public NodeId Leader { get; init; }
 
-    /// <summary>Whether the leader may still try to transfer leadership to another node.</summary>
+    /// <summary>Whether the leader may still try to transfer Raft leadership to another node.</summary>
     public bool MayHandOver { get; init; }
 
     /// <summary>Components whose health is ignored.</summary>
     public IReadOnlyCollection<string> Ignored { get; init; } = [];
 
-    /// <summary>Whether a node has reported recently and has caught up with the state.</summary>
+    /// <summary>Whether a node has reported recently and has caught up with the replicated cluster state.</summary>
     public Func<NodeId, bool> IsResponsive { get; init; } = _ => false;
 
-    /// <summary>For how long all leases of a silent node have certainly been expired; zero for any other node.</summary>
+    /// <summary>
+    /// For a node that has stopped reporting, returns the time since all of its leases are certain to have expired. Returns zero
+    /// for any other node.
+    /// </summary>
     public Func<NodeId, TimeSpan> FencedFor { get; init; } = _ => TimeSpan.Zero;
 
     /// <summary>Whether the recorded status of an instance matches its node's latest report.</summary>
@@ -77,7 +80,8 @@ public sealed record StepInput
         || !component.Spec.Has(assignment.Instance);
 
     /// <summary>
-    /// Creates a decision about an instance. The decision includes the versions of the records that the step read.
+    /// Creates a job's request to act on an instance, such as stopping it. The request includes the versions of the records that
+    /// the job step read.
     /// </summary>
     public JobDecision Decide(Assignment assignment, string action, string reason) =>
         new(assignment.Instance, action, reason)
@@ -87,7 +91,7 @@ public sealed record StepInput
         };
 
     /// <summary>
-    /// Returns the decision that records that the instance's data was replaced, which marks existing copies of the data as
+    /// Returns the action which records that the instance's data was replaced. The action marks existing copies of the data as
     /// outdated. Call this after a job has replaced the data and before the instance starts.
     /// </summary>
     public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>
@@ -95,7 +99,7 @@ public sealed record StepInput
 }
 
 /// <summary>The node that an instance can move to, or the reason why it cannot move.</summary>
-/// <param name="Node">Null if there is an error.</param>
+/// <param name="Node">The target node, or null if there is an error.</param>
 /// <param name="Ports">The instance's port numbers on that node.</param>
 /// <param name="Error">An error message, or empty.</param>
 public sealed record Destination(Node? Node, IReadOnlyDictionary<string, int> Ports, string Error)

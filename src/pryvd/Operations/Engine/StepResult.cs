@@ -7,7 +7,9 @@ namespace Pryvd.Operations;
 /// <param name="Message">Status text for the operator.</param>
 public sealed record StepResult(StepOutcome Outcome, string Message)
 {
-    /// <summary>The job with its updated values and node task, or null if they are unchanged.</summary>
+    /// <summary>
+    /// The job record with the step's changes to its values and its task for a node, or null if nothing changed.
+    /// </summary>
     public Job? Job { get; init; }
 
     /// <summary>Node changes that are applied atomically with the step.</summary>
@@ -16,15 +18,15 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// <summary>Instance changes that are applied atomically with the step.</summary>
     public IReadOnlyList<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Moves of users to other instances that are applied atomically with the step.</summary>
+    /// <summary>Reassignments of application users to other instances that are applied atomically with the step.</summary>
     public IReadOnlyList<UserHomeChange> Users { get; init; } = [];
 
     /// <summary>The instances, or the cluster state, that the step backed up.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
     /// <summary>
-    /// A change to the job's cloned component, or null. A step returns the change together with a 'wait' outcome, and both are
-    /// applied atomically.
+    /// A change to the component clone that the job works on, or null. A step returns the change together with the outcome
+    /// 'wait', and both are applied atomically.
     /// </summary>
     public CloneChange? CloneChange { get; init; }
 
@@ -46,7 +48,7 @@ public enum StepOutcome
     /// <summary>The step is evaluated again later.</summary>
     Wait,
 
-    /// <summary>An operator has to approve first.</summary>
+    /// <summary>The job continues only after an operator approves it.</summary>
     AwaitApproval,
 
     /// <summary>Leadership is transferred, and the new leader evaluates the step again.</summary>

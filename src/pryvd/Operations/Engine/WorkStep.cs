@@ -53,8 +53,8 @@ internal static class WorkStep
     }
 
     /// <summary>
-    /// Like <see cref="End"/>, but stops a running data transfer instead of waiting for it. The node deletes the partially copied
-    /// data when the job has finished.
+    /// Like <see cref="End"/>, but stops a running data transfer instead of waiting for it to finish. The node deletes the
+    /// partially copied data when the job has ended.
     /// </summary>
     public static StepResult Stop(Job job, StepInput input) =>
         job.Work is { Stop: false } work

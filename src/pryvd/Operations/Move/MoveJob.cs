@@ -7,8 +7,8 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Moves an instance and its data, if any, to another node. The data folder is copied while the instance runs, and the remaining
-/// changes are copied after it has stopped. A single log entry then reassigns the instance and its data (invariant 11). Before
-/// that entry, the move can be rolled back completely.
+/// changes are copied after it has stopped. A single Raft log entry then reassigns the instance and its data (invariant 11 in
+/// docs/promises.md). Until that entry is written, the move can be rolled back completely.
 /// </summary>
 public static class MoveJob
 {
@@ -36,7 +36,7 @@ public static class MoveJob
     /// </summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromMinutes(30);
 
-    /// <summary>Timeout for an unresponsive node while the instance is stopped.</summary>
+    /// <summary>How long the move waits for an unresponsive node once the instance has been stopped.</summary>
     private static readonly TimeSpan StoppedUnresponsiveTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
@@ -54,7 +54,7 @@ public static class MoveJob
         ]
     );
 
-    /// <param name="to">Name of the target node, or null for the best one.</param>
+    /// <param name="to">Name of the target node, or null to let the cluster choose the best node.</param>
     public static Job Create(InstanceId instance, string? to) =>
         new Job
         {
@@ -65,12 +65,14 @@ public static class MoveJob
         }.With(To, to ?? "");
 
     /// <summary>
-    /// Whether the job has reached the final copy pass. In this pass the source node waits for the instance to stop.
+    /// Whether the move has reached its last copy pass. For this pass, the source node waits until the instance has stopped
+    /// before it sends data.
     /// </summary>
     public static bool IsFinalPass(Job job) => job is { Step: "switch", State: JobState.Running };
 
     /// <summary>
-    /// If the job moves an instance from the one given node to the other, returns that instance. Otherwise returns null.
+    /// Returns the instance that the job moves from the given source node to the given target node, or null if the job is not
+    /// such a move.
     /// </summary>
     public static InstanceId? MovedInstance(ClusterState state, Job job, NodeId from, NodeId to) =>
         job.Kind == Name && state.Nodes.FindActive(job.Get(From))?.Id == from && state.Nodes.FindActive(job.Get(To))?.Id == to

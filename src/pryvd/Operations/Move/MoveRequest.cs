@@ -8,8 +8,8 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Turns a request to move an instance into a job. Errors that are obvious are rejected here, and the job's first step checks the
-/// rest.
+/// Turns a request to move an instance into a job. Obviously invalid requests are rejected here; the job's first step does the
+/// remaining checks.
 /// </summary>
 internal static class MoveRequest
 {
@@ -62,8 +62,8 @@ internal static class MoveRequest
     }
 
     /// <summary>
-    /// Creates the move job. A primary first switches over to a replica; if the target node already has a replica, only a
-    /// switchover job is created.
+    /// Creates the job that moves an instance. If the instance is a primary, the job first promotes another replica. If the
+    /// target node already has a replica, that replica is promoted and nothing is moved.
     /// </summary>
     private static Job CreateJob(ClusterState state, Assignment assignment, Node? to, MoveInstanceRequest request)
     {

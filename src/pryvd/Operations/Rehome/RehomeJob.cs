@@ -6,8 +6,8 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Assigns an instance that has lost its data to an active node. The instance does not start automatically, because it must never
-/// start empty without consent (invariant 11). An operator must first supply a backup or a data folder, or confirm an empty
-/// start.
+/// start with an empty data folder without an operator's consent (invariant 11 in docs/promises.md). The operator must first
+/// supply a backup or a data folder, or confirm an empty start.
 /// </summary>
 public static class RehomeJob
 {
@@ -17,7 +17,7 @@ public static class RehomeJob
     public static readonly JobKind Kind = new(Name, [new("home", Reassign, LocksSubjects: true)]);
 
     /// <param name="instance">The instance that has lost its data.</param>
-    /// <param name="to">Name of the target node, or null for the best one.</param>
+    /// <param name="to">Name of the target node, or null to let the cluster choose the best node.</param>
     public static Job Create(InstanceId instance, string? to) =>
         new Job
         {

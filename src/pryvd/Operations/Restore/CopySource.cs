@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Identifies a retained data folder on a node as the source of a restore. The job stores this value as text, in the field that
-/// otherwise holds a backup id.
+/// Identifies an older copy of an instance's data folder on a node as the source of a restore. The job stores this value as text,
+/// in the field that otherwise holds a backup id.
 /// </summary>
 public sealed record CopySource(NodeId Node, string Id)
 {

@@ -22,7 +22,9 @@ public static class RestoreJob
     /// </summary>
     public const string Empty = "empty";
 
-    /// <summary>Special backup id that selects the pre-update snapshot stored on the standby node.</summary>
+    /// <summary>
+    /// A special value in place of a backup id. It selects the data snapshot that the standby node took before the last update.
+    /// </summary>
     public const string PreUpdate = "kept";
 
     /// <summary>The mode of <see cref="JobWork.Put"/> that replaces the instance's data folder with the fetched data.</summary>
@@ -44,8 +46,8 @@ public static class RestoreJob
     private static readonly JobField<long?> CopyMs = JobField.OptionalInteger("copy_ms");
 
     /// <summary>
-    /// A flag that is set once the job has restored the pre-update data. After that, a failure no longer brings back the newer
-    /// data.
+    /// A flag that is set once the job has restored the data from before an update. If the job fails after that, it does not put
+    /// back the data written since the update.
     /// </summary>
     private static readonly JobField<bool> RolledBack = JobField.Flag("rolled_back");
 
@@ -89,8 +91,8 @@ public static class RestoreJob
         }.With(Copy, copy);
 
     /// <summary>
-    /// Whether the instance was recently restored or reassigned without its data. If so, other nodes may store newer data than
-    /// the instance now uses.
+    /// Whether the instance was recently restored from an older copy, or assigned to a new node without its data. If so, other
+    /// nodes may store data that is newer than the instance's current data.
     /// </summary>
     public static bool WasRecentlyReplaced(ClusterState state, InstanceId instance) =>
         state.Jobs.Values.Any(job =>
@@ -111,7 +113,8 @@ public static class RestoreJob
             : 0;
 
     /// <summary>
-    /// Returns the retained data folder that the job restores from, or null if the job does not restore from one.
+    /// Returns the older copy of the data folder that the job restores from, or null if the job restores from another source,
+    /// such as a backup.
     /// </summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
 
@@ -249,8 +252,8 @@ public static class RestoreJob
         });
 
     /// <summary>
-    /// Adds the details of a data rollback to the step result, after the data has been replaced. The details record the time
-    /// range of the discarded writes and mark any pending data rollback as complete.
+    /// Completes the result of a step that has rolled back the instance's data. Records the time range of the discarded writes,
+    /// and marks any pending data rollback as complete.
     /// </summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
     {
@@ -390,7 +393,7 @@ public static class RestoreJob
             yield return HookNames.CheckRestore;
         }
 
-        // Until 0.6: a node of version 0.4 does not thaw restored data by itself.
+        // Until 0.6: a node of version 0.4 does not run the 'thaw' hook after a restore by itself, so the job must request it.
         if (
             spec.Hooks.ContainsKey(HookNames.Thaw)
             && input.State.Nodes.Find(assignment.Node)?.CommandVersion < CommandVersions.Fifth
@@ -411,7 +414,8 @@ public static class RestoreJob
 
     /// <summary>
     /// Empties the data folder of each follower, so that the followers replicate from the restored primary. A follower stays
-    /// stopped until its folder is empty, because its newer data could break replication or become the primary's data.
+    /// stopped until its folder is empty. Its data is newer than the backup, so it could break replication or take effect again
+    /// if the follower were promoted.
     /// </summary>
     private static StepResult ResetFollowers(Job job, StepInput input)
     {

@@ -45,7 +45,7 @@ public static class RollJob
 
     /// <param name="nodes">Node names, in update order.</param>
     /// <param name="run">A shell command line, or empty for none.</param>
-    /// <param name="needsApproval">Whether an operator must approve before each node.</param>
+    /// <param name="needsApproval">Whether an operator must approve the update of each node before it starts.</param>
     /// <param name="ignored">Components whose health is ignored.</param>
     public static Job Create(
         IReadOnlyList<string> nodes,

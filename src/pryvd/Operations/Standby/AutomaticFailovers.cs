@@ -6,15 +6,15 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Finds the instances with <c>home: standby</c> that are due for automatic failover. An instance is due when its node has been
-/// unresponsive, or its data has been lost, for too long.
+/// Finds the instances that are due for automatic failover to the standby copy of their data (<c>home: standby</c>). An instance
+/// is due when its node has been unresponsive, or its data has been lost, for too long.
 /// </summary>
 public static class AutomaticFailovers
 {
     /// <summary>Maximum number of failovers that start at once. The rest follow shortly after.</summary>
     private const int MaxPerBatch = 20;
 
-    /// <summary>Delay after a failover that failed or was cancelled.</summary>
+    /// <summary>How long to wait before retrying a failover that failed or was cancelled.</summary>
     private const long RetryDelayMs = 30_000;
 
     /// <param name="silenceOf">Returns the time since the leader last heard from a node.</param>
@@ -62,8 +62,8 @@ public static class AutomaticFailovers
         && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
 
     /// <summary>
-    /// Whether a failover may start now. An open job prevents the failover unless that job can be preempted. A failover that did
-    /// not move the instance is retried after a delay.
+    /// Whether a failover may start now. An unfinished job on the instance prevents the failover, unless that job can be ended
+    /// early. A failover that did not move the instance is retried after a delay.
     /// </summary>
     private static bool IsRetryDue(ClusterState state, Assignment assignment, long timeMs)
     {

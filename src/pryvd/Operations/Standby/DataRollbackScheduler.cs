@@ -14,7 +14,9 @@ public static class DataRollbackScheduler
     private static readonly JobField<long?> Failed = JobField.OptionalInteger("failed_version");
     private static readonly JobField<long?> ForVersion = JobField.OptionalInteger("for_version");
 
-    /// <summary>Delay after a job that could not restore the data, for example because a disk was full.</summary>
+    /// <summary>
+    /// How long to wait before retrying after a job could not restore the data, for example because a disk was full.
+    /// </summary>
     private const long RetryMs = 600_000;
 
     /// <summary>
@@ -38,7 +40,9 @@ public static class DataRollbackScheduler
         RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
 
     /// <summary>Returns the node and time of the pre-update snapshot, or null if none is known.</summary>
-    /// <param name="reported">The reported standby status. Used for snapshots taken while a node ran version 0.4.</param>
+    /// <param name="reported">
+    /// The status that the standby node reported. It is used for snapshots that were taken while some node ran pryvd 0.4.
+    /// </param>
     public static (NodeId Node, long MomentMs)? CopyOf(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
         if (assignment.Rollback.Copy is { } copy)
@@ -77,9 +81,9 @@ public static class DataRollbackScheduler
             : null;
 
     /// <summary>
-    /// Until 0.6: whether the reported snapshot was taken for the update that is being rolled back. That update went from the
-    /// rollback's target version to the version that wrote the current data. The check is needed because a node may report a
-    /// snapshot from an earlier update.
+    /// Until 0.6: whether the snapshot that a node reported was taken just before the update that is being rolled back. This is
+    /// the update from the rollback's target version to the version that wrote the current data. The check is needed because a
+    /// node may report a snapshot from an earlier update.
     /// </summary>
     private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, PreUpdateSnapshot preUpdate) =>
         preUpdate.Version == DataRollbacks.DataVersionOf(assignment)

@@ -7,31 +7,32 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Fails an instance over to its standby after its machine or data is lost. Writes made since the last standby sync are lost, so
-/// no failover happens while the instance's node responds. A single log entry reassigns the instance and its data (invariant 11).
-/// If the original node comes back before that entry, the instance resumes there.
+/// Restarts an instance from the standby copy of its data after its machine or data is lost. Writes made since the last standby
+/// sync are lost, so no failover happens while the instance's node responds. A single Raft log entry reassigns the instance and
+/// its data (invariant 11 in docs/promises.md). If the original node comes back before that entry is written, the instance
+/// resumes on that node.
 /// </summary>
 public static class FailoverJob
 {
-    /// <summary>Key of the job value that is set when the leader started the failover automatically.</summary>
+    /// <summary>A job flag that is set if the leader started the failover automatically.</summary>
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
     /// <summary>
-    /// The value of the instance's data lineage when the job started. The lineage is a number that changes whenever the data is
-    /// replaced.
+    /// The job field that stores which write history (lineage) the instance's data had when the job started. The lineage is a
+    /// number that changes whenever the data is replaced.
     /// </summary>
     private static readonly JobField<long> Lineage = JobField.Integer("lineage");
 
     /// <summary>
-    /// Key of the job value that is set if the standby is older than the last replacement of the instance's data.
+    /// A job flag that is set if the instance's data was replaced, for example by a restore, after the standby copy was last
+    /// synced.
     /// </summary>
     private static readonly JobField<bool> Replaced = JobField.Flag("replaced");
 
     private const string Name = "failover";
 
     /// <summary>
-    /// Key of the job value that stores the instance id. The value is set only after the instance has been reassigned to the
-    /// standby node.
+    /// The job field that stores the instance id. It is set only after the instance has been reassigned to the standby node.
     /// </summary>
     private static readonly JobField<InstanceId?> FailedOver = JobField.Instance("instance");
 
@@ -47,7 +48,7 @@ public static class FailoverJob
     private static readonly JobField<bool> Lost = JobField.Flag("lost");
 
     /// <summary>
-    /// Key of the job value that stores when a clean shutdown stopped the instance. The value is absent if the node failed.
+    /// The job field that stores when a clean machine shutdown stopped the instance. It is absent if the node failed instead.
     /// </summary>
     private static readonly JobField<long?> ShutdownMs = JobField.OptionalInteger("shutdown_ms");
 
@@ -77,8 +78,8 @@ public static class FailoverJob
         );
 
     /// <summary>
-    /// Returns the snapshot time of the standby that the job promoted. Returns 0 before the promotion and for other kinds of
-    /// jobs.
+    /// Returns the point in time represented by the standby copy that the job failed over to. Returns 0 before the failover and
+    /// for other kinds of jobs.
     /// </summary>
     public static long SnapshotTimeOf(Job job) => job.Kind == Name ? job.Get(SnapshotMs) : 0;
 
@@ -118,8 +119,8 @@ public static class FailoverJob
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 
     /// <summary>
-    /// Returns an error message if the instance may still be running on its old node, or null. An instance without a lease keeps
-    /// running during a network partition, even after a failover (invariant 7).
+    /// Returns an error message if the instance may still be running on its old node, otherwise null. An instance without a lease
+    /// keeps running during a network partition, even after a failover (invariant 7 in docs/promises.md).
     /// </summary>
     private static string? FindFencingError(Job job, ClusterState state, Assignment assignment) =>
         assignment is { Spec.Exclusive: true, IsLeased: false }
@@ -278,8 +279,9 @@ public static class FailoverJob
     }
 
     /// <summary>
-    /// Returns when the instance's lease had certainly expired. A silent node may only be cut off, so the instance may have
-    /// accepted writes until then. Returns null without a lease, because such an instance may still run.
+    /// Returns the time by which the instance's lease had certainly expired. A node that stops reporting may only be partitioned
+    /// from the cluster, so the instance may have accepted writes until that time. Returns null for an instance without a lease,
+    /// because it may still be running.
     /// </summary>
     private static long? LeaseEndMs(StepInput input, Assignment assignment) =>
         assignment.IsLeased ? input.NowMs - (long)input.FencedFor(assignment.Node).TotalMilliseconds : null;
@@ -350,8 +352,8 @@ public static class FailoverJob
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>
-    /// Describes the time range of lost writes. The range ends at the clean shutdown or, after a node failure, when the
-    /// instance's lease expired. Without a lease it ends at the failover.
+    /// Describes the time range of the writes that a failover lost. After a clean shutdown, the range ends at the shutdown. After
+    /// a node failure, it ends when the instance's lease expired or, if there was no lease, at the failover.
     /// </summary>
     private static string LostWrites(Job job)
     {

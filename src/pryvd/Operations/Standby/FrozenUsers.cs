@@ -6,8 +6,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Runs the 'thaw' hook for individual users after a failover. This is needed if a job had frozen a user's writes at the time of
-/// the last standby sync.
+/// Resumes writes for individual users after a failover, by running the 'thaw' hook. This is needed if a job had frozen a user's
+/// writes when the standby copy was last synced.
 /// </summary>
 public static class FrozenUsers
 {
@@ -26,7 +26,8 @@ public static class FrozenUsers
             : new UserMove(job.Get(User), MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
 
     /// <summary>
-    /// Advances the failover job by running the 'thaw' hook for the next user. Returns null when no frozen user remains.
+    /// Advances the failover job by running the 'thaw' hook for the next user whose writes are frozen. Returns null when no such
+    /// user remains.
     /// </summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
     {

@@ -6,11 +6,14 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Decides when a node refreshes the standbys that it stores. The code calls one refresh a "round".</summary>
+/// <summary>
+/// Decides when a node refreshes the standby copies that it stores for instances on other nodes. In the code, one refresh is
+/// called a "round".
+/// </summary>
 public static class StandbySchedule
 {
     /// <summary>
-    /// Maximum number of concurrent standby refreshes, which are I/O-intensive. Urgent refreshes may run up to twice this limit.
+    /// Maximum number of concurrent standby refreshes, which are I/O-intensive. For urgent refreshes, the limit is doubled.
     /// </summary>
     public const int MaxParallelRounds = 2;
 
@@ -24,12 +27,14 @@ public static class StandbySchedule
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The pause limit for a standby sync of a stopped instance. This is the longest pause that the guard process allows.
+    /// The time limit for the pause phase of a standby sync when the instance is already stopped. This is the longest pause that
+    /// pryvd's supervisor (the guard process) allows.
     /// </summary>
     public static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Whether a scheduled standby refresh may start. Refreshes continue during long job steps, so that the standby stays recent.
+    /// Whether a scheduled refresh of the instance's standby copy may start. Refreshes are allowed during long-running job steps,
+    /// so that the copy stays recent.
     /// </summary>
     public static bool MayCopy(ClusterState state, Assignment assignment) =>
         state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
@@ -40,8 +45,8 @@ public static class StandbySchedule
         state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
 
     /// <summary>
-    /// If the next complete standby sync must be kept as a pre-update snapshot, returns the component version that needs it.
-    /// Otherwise returns null. Pass the cluster state from before the sync.
+    /// Returns the component version for which the next completed standby sync must be kept as a pre-update snapshot, or null if
+    /// no snapshot is needed. Pass the cluster state from before the sync.
     /// </summary>
     public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? preUpdate)
     {
@@ -58,7 +63,8 @@ public static class StandbySchedule
             return Standbys.NeedsPreUpdateCopy(component, assignment) ? component.Version : null;
         }
 
-        // Compare the versions, so that a status left over from an earlier stop is not mistaken for the current stop.
+        // Compare the spec versions, so that a "stopped" status from an earlier update is not taken as proof that the instance
+        // has stopped for this update.
         var hasStopped =
             state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status
             && status.SpecVersion == assignment.RunVersion;
@@ -122,8 +128,8 @@ public static class StandbySchedule
             .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
 
     /// <summary>
-    /// Whether the standby may be refreshed during the job's current step. Steps that modify the instance's data or promote the
-    /// standby prevent a refresh.
+    /// Whether the standby copy may be refreshed during the job's current step. A refresh is not allowed during steps that modify
+    /// the instance's data or fail over to the standby copy.
     /// </summary>
     private static bool AllowsRounds(Job job, Assignment assignment)
     {

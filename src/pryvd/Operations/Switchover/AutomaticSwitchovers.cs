@@ -10,10 +10,13 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class AutomaticSwitchovers
 {
-    /// <summary>Delay after a job that failed or was cancelled.</summary>
+    /// <summary>How long to wait before retrying a switchover that failed or was cancelled.</summary>
     private const long RetryDelayMs = 60_000;
 
-    /// <summary>Whether the primary is about to be moved or removed, and a healthy remaining replica can take over.</summary>
+    /// <summary>
+    /// Whether a switchover is needed and possible: the primary is about to be moved or removed, and a healthy replica that will
+    /// remain can take over.
+    /// </summary>
     public static bool IsDue(ClusterState state, Assignment assignment) =>
         assignment is { Role: InstanceRole.Primary, Wanted: true }
         && (!IsWithinCount(state, assignment) || state.Nodes.Find(assignment.Node)?.State == NodeState.Draining)
@@ -21,7 +24,9 @@ public static class AutomaticSwitchovers
             .Running.Assignments.CopiesOf(assignment.Instance)
             .Any(copy => copy.Role == InstanceRole.Follower && Stays(state, copy) && state.Running.IsServing(copy));
 
-    /// <summary>Whether a switchover is due or running. The new primary may not have started yet.</summary>
+    /// <summary>
+    /// Whether a switchover to another replica is due or in progress. The new primary may not have started yet.
+    /// </summary>
     public static bool IsPending(ClusterState state, Assignment assignment) =>
         IsDue(state, assignment)
         || (

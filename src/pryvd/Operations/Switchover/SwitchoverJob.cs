@@ -180,8 +180,8 @@ public static class SwitchoverJob
     {
         if (successor.Spec.Hooks.ContainsKey(HookNames.Position))
         {
-            // Use the replication position reported after the primary stopped as the final position. A component that cannot
-            // report a position must replicate all its writes before it exits.
+            // Use the replication position that was reported after the primary stopped as its final position. A component that
+            // cannot report a position must replicate all its writes before it exits.
             var last = Math.Max(
                 job.Get(Position)
                     ?? throw new FormatException($"job {job.Id} has not recorded the primary's replication position"),

@@ -11,7 +11,10 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class ErasePages
 {
-    /// <summary>Key of the job value that stores the last line received. The next page starts after that line.</summary>
+    /// <summary>
+    /// Key under which the job stores the last response line that it has received. The next page of the response starts after
+    /// that line.
+    /// </summary>
     public static readonly JobField<string> Cursor = JobField.Text("after");
 
     /// <summary>

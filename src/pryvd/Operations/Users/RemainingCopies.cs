@@ -40,7 +40,7 @@ public static class RemainingCopies
         }
     }
 
-    /// <summary>Formats a data folder as an entry for the <see cref="UserEraseJob.Remains"/> list.</summary>
+    /// <summary>The instances whose standby copy on this node was refreshed after the user's data was deleted.</summary>
     /// <param name="homes">The absolute path of the node's homes folder.</param>
     public static string Line(DataCopy copy, string homes, string node, long nowMs)
     {
@@ -80,7 +80,10 @@ public static class RemainingCopies
         return string.Create(CultureInfo.InvariantCulture, $"{untilMs} {what} in {homes}/{folder} on {node}");
     }
 
-    /// <summary>An instance can have many history snapshots. Only the snapshot that expires last is listed.</summary>
+    /// <summary>
+    /// An instance can have many older snapshots of its data. Returns the given data folders with only one such snapshot per
+    /// instance: the one that expires last.
+    /// </summary>
     private static IEnumerable<DataCopy> WithoutEarlierHistory(IReadOnlyList<DataCopy> copies, ClusterState state)
     {
         var byRole = CopyPolicy.WithHistoryExpiry(copies, state).ToLookup(copy => copy.Role == CopyRole.History);

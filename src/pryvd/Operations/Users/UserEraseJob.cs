@@ -64,8 +64,8 @@ public static class UserEraseJob
         {
             Kind = Name,
 
-            // An instance may still hold an old copy of the user's data. Do not lock that copy if another job has already locked
-            // it. The other job deletes the copy as soon as the user is removed.
+            // Lock the user and the old copies of the user's data in each instance. Skip a copy that another job has already
+            // locked, because that job deletes the copy as soon as the user is removed.
             Subjects =
             [
                 UserEvent.SubjectOf(component, user.Key),
@@ -206,7 +206,8 @@ public static class UserEraseJob
     }
 
     /// <summary>
-    /// Asks each worker node to delete the user's data from standbys and retired data folders, and to report what remains.
+    /// Asks each node that runs instances to delete the user's data from standby copies and from data folders that are no longer
+    /// in use. Each node also reports where the user's data remains.
     /// </summary>
     private static StepResult CleanNodes(Job job, StepInput input)
     {

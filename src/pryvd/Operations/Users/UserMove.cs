@@ -4,13 +4,15 @@ namespace Pryvd.Operations;
 
 /// <summary>The parameters for transferring a user's data from one instance to another.</summary>
 /// <param name="User">The user's name.</param>
-/// <param name="Cursor">The position up to which the target has received the data, or empty at the start.</param>
+/// <param name="Cursor">
+/// The position in the exported data up to which the target instance has received it. Empty before the first copy.
+/// </param>
 /// <param name="IsFinalPass">
 /// Whether this is the last copy pass, during which the user's writes are frozen in the source instance.
 /// </param>
 public sealed record UserMove(string User, InstanceId From, InstanceId To, string Cursor, bool IsFinalPass)
 {
-    /// <summary>Name of the stream that feeds a read replica.</summary>
+    /// <summary>Name of the node-to-node stream that sends a user's data to a read replica.</summary>
     public const string ReplicaStream = "replica";
 
     /// <summary>

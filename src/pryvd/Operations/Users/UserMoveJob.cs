@@ -109,7 +109,7 @@ public static class UserMoveJob
             )
             : null;
 
-    /// <summary>Repeats copy passes until nearly all data has reached the target instance.</summary>
+    /// <summary>Copies the user's data repeatedly, until nearly all of it has reached the target instance.</summary>
     private static StepResult Copy(Job job, StepInput input) =>
         UserSteps.WaitForOldCopyDeletion(job, input, Instance(job, To), KeyOf(job))
         ?? WithBothInstances(job, input, (source, target) =>
@@ -190,7 +190,9 @@ public static class UserMoveJob
             : job.With(AssignmentVersions, versions).With(Cursor, "");
     }
 
-    /// <summary>Runs one copy pass to the target instance and records the new cursor.</summary>
+    /// <summary>
+    /// Copies the user's data to the target instance once, and records the position (cursor) at which the next copy starts.
+    /// </summary>
     private static StepResult RunPass(Job job, StepInput input, Assignment target, string command)
     {
         var result = WorkStep.Do(
@@ -292,8 +294,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Whether the retention time has passed, according to either the stored deadline or the measured waiting time. The deadline
-    /// still works after a leader change. The measured time still works if the clock is set back.
+    /// Whether the user's old data has been retained long enough. Either the stored deadline or the measured waiting time can
+    /// show this. The deadline still works after a leader change, and the measured time still works if the clock is set back.
     /// </summary>
     private static bool IsDue(Job job, StepInput input) =>
         (job.Get(Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= job.Get(Keep);
@@ -319,7 +321,10 @@ public static class UserMoveJob
             : result;
     }
 
-    /// <summary>Stops the data transfer, then runs the 'thaw' hook on the source, even if the 'freeze' hook failed.</summary>
+    /// <summary>
+    /// Stops the data transfer, then runs the 'thaw' hook in the source instance to allow the user's writes again. The hook runs
+    /// even if the 'freeze' hook failed.
+    /// </summary>
     private static StepResult ThawSource(Job job, StepInput input) =>
         StopCopy(job, input) ?? RunRequiredHook(job, input, HookNames.Thaw, From);
 
@@ -331,7 +336,9 @@ public static class UserMoveJob
     private static StepResult RunRequiredHook(Job job, StepInput input, string hook, JobField<InstanceId?> side) =>
         UserSteps.RunRequired(job, input, hook, Instance(job, side));
 
-    /// <summary>Runs a step if both instances are serving. Otherwise waits or rolls back.</summary>
+    /// <summary>
+    /// Runs a job step if both the source and the target instance are serving. Otherwise the job waits or is rolled back.
+    /// </summary>
     private static StepResult WithBothInstances(Job job, StepInput input, Func<Assignment, Assignment, StepResult> step)
     {
         var (from, to) = (Serving(input, Instance(job, From)), Serving(input, Instance(job, To)));

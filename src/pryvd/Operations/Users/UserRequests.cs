@@ -8,7 +8,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Operations;
 
-/// <summary>Validates the user-related parts of requests before they are sent to the leader.</summary>
+/// <summary>Validates the user-related fields of requests before the requests are sent to the leader.</summary>
 internal static class UserRequests
 {
     public static UserName Name(string text) => UserName.Parse(text, out var error) ?? throw Errors.Invalid($"{error}.");

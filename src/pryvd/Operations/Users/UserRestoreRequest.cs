@@ -8,7 +8,7 @@ namespace Pryvd.Operations;
 /// <summary>Turns a request to restore a user's data into a job.</summary>
 internal static class UserRestoreRequest
 {
-    /// <param name="users">The known users, and the tombstones of removed ones.</param>
+    /// <param name="users">The cluster's current users, and the records (tombstones) of removed users.</param>
     /// <exception cref="Grpc.Core.RpcException">The request cannot be carried out now. The message gives the reason.</exception>
     public static Job CreateJob(ClusterState state, StoredUsers users, RestoreBackupRequest request)
     {

@@ -10,7 +10,7 @@ internal static class AddressSelector
     /// Returns the source address that the machine uses to reach its peers. If there is no route to any peer, the previous
     /// address is returned, because a network switch or DHCP server may still be starting.
     /// </summary>
-    /// <param name="last">The current address, or null if there is none.</param>
+    /// <param name="last">The address that this node currently advertises, or null if there is none.</param>
     /// <param name="sources">The source address for each peer, or null for a peer without a route.</param>
     /// <param name="own">Lists all addresses of the machine, for a node that has no peers yet.</param>
     public static IPAddress Select(

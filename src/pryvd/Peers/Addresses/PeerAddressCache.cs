@@ -31,13 +31,16 @@ public sealed class PeerAddressCache
             : [.. observed.Addresses.Prepend(recorded).Distinct()];
     }
 
-    /// <summary>The nodes whose observed address differs from the address in the cluster state.</summary>
+    /// <summary>The nodes that were seen at an address other than their address in the cluster state.</summary>
     public IEnumerable<(string Node, string Recorded, string Address)> Moved =>
         _observations
             .Select(item => (item.Key, item.Value.Recorded, Address: item.Value.Addresses[0]))
             .Where(item => item.Address != item.Recorded);
 
-    /// <summary>Records an address that the node itself reported. Returns true if its preferred address has changed.</summary>
+    /// <summary>
+    /// Records an address that a node reported for itself. Returns true if the address that is tried first for that node has
+    /// changed.
+    /// </summary>
     public bool RecordSelfReported(string node, string address, string recorded)
     {
         var known = CandidatesFor(node, recorded);

@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>
-/// Caches the DNS lookups of peers' host names for the check of this node's own address, which runs every second. Connections do
-/// not use this cache and resolve the name each time.
+/// Caches DNS lookups of the peers' host names. The cache is used only to determine this node's own address, which is done every
+/// second. Connections to peers resolve the name each time.
 /// </summary>
 internal sealed class PeerDnsCache(TimeProvider clock)
 {

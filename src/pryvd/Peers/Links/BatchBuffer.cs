@@ -9,7 +9,7 @@ internal sealed class BatchBuffer
 {
     private const int MaxIdleBytes = 64 * 1024;
 
-    /// <summary>Number of batches after which the buffer's size is reconsidered.</summary>
+    /// <summary>Number of batches between two checks of whether the buffer can shrink.</summary>
     private const int WindowSize = 64;
 
     private ArrayBufferWriter<byte> _bytes = new();

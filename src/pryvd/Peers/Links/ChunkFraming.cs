@@ -20,7 +20,7 @@ internal static class ChunkFraming
     {
         Data,
 
-        /// <summary>A <see cref="StreamPiece"/> without data.</summary>
+        /// <summary>A chunk that holds a <see cref="StreamPiece"/> message with an empty data field.</summary>
         Message,
 
         /// <summary>Ends the stream in this direction.</summary>

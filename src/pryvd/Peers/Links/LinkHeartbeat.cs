@@ -16,8 +16,8 @@ internal sealed class LinkHeartbeat(long openedAt)
     public static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The sender expects an acknowledgement only for a message sent at least this long after the previous acknowledgement. The
-    /// receiver always acknowledges such a message.
+    /// The sender expects a message to be acknowledged only if it is sent at least this long after the previous acknowledgement.
+    /// The receiver limits the rate of its acknowledgements, but always acknowledges a message sent this late.
     /// </summary>
     private static readonly TimeSpan AckDueAfter = AckInterval + TimeSpan.FromMilliseconds(500);
 

@@ -11,7 +11,7 @@ namespace Pryvd.Peers.Links;
 /// </summary>
 internal static class LinkRecords
 {
-    /// <summary>The largest <see cref="Pryv.Internal.V1.LinkAnswer"/>.</summary>
+    /// <summary>Maximum size of a <see cref="Pryv.Internal.V1.LinkAnswer"/> message, in bytes.</summary>
     public const int MaxAnswerBytes = 64 * 1024;
 
     private const int PrefixBytes = 4;
@@ -81,7 +81,8 @@ internal static class LinkRecords
             {
                 if (TryRead(ref received, maxBytes, out var record))
                 {
-                    // More records may have arrived together with this one.
+                    // Do not mark the remaining bytes as examined, because more records may have arrived together with the first
+                    // record.
                     examined = received.Start;
                     return record.ToArray();
                 }

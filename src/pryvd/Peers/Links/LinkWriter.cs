@@ -40,7 +40,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> queue, Actio
     /// <summary>Marks the connection as failed.</summary>
     public void Break(Exception failure) => _broken.TrySetException(failure);
 
-    /// <summary>Returns false if a write is still pending or has failed.</summary>
+    /// <summary>Writes the queued items. Returns false if a write is still pending or has failed.</summary>
     private bool TryWriteAll()
     {
         while (true)
@@ -59,7 +59,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> queue, Actio
         }
     }
 
-    /// <summary>Returns false if the queue is empty.</summary>
+    /// <summary>Writes one batch of queued items. Returns false if the queue is empty.</summary>
     private async Task<bool> WriteBatchAsync()
     {
         var batch = TakeBatch();

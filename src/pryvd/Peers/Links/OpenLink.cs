@@ -6,7 +6,7 @@ using Pryv.Consensus.Runner;
 namespace Pryvd.Peers.Links;
 
 /// <summary>An open connection to a peer.</summary>
-/// <param name="Stream">Disposing the stream closes the connection.</param>
+/// <param name="Stream">The connection's stream. Disposing it closes the connection.</param>
 /// <param name="Superseded">Cancelled when the connection must be closed because the certificate has changed.</param>
 /// <param name="Source">The local source address, or null if it is unknown.</param>
 public sealed record OpenLink(Stream Stream, CancellationToken Superseded, IPAddress? Source = null)

@@ -133,7 +133,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private async Task WaitForMessageAsync() => await _queue.Reader.WaitToReadAsync(_stop.Token);
 
-    /// <summary>Sends until the connection breaks or the other side rejects it.</summary>
+    /// <summary>Sends queued messages until the connection breaks or the peer rejects the connection.</summary>
     private async Task StreamAsync()
     {
         var link = await _dial(_stop.Token);

@@ -115,7 +115,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
 
     /// <summary>
     /// Registers members that are missing from the local Raft configuration but need replies from this node. A new registration
-    /// replaces an earlier one for the same node. At most as many members are stored as a Raft configuration can hold.
+    /// replaces an earlier one for the same node. The number of registrations is limited to the maximum size of a Raft
+    /// configuration.
     /// </summary>
     public void Introduce(IEnumerable<Member> members)
     {
@@ -142,8 +143,9 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens and closes connections so that they match the Raft configuration and the members registered outside it. If a member
-    /// is in both, its address in the configuration is used.
+    /// Opens a connection to each known member, and closes the connections to all other nodes. Known members are those in the
+    /// Raft configuration and those registered separately. If a member is in both groups, its address in the configuration is
+    /// used.
     /// </summary>
     private void ReconcileLinks()
     {

@@ -5,8 +5,9 @@ namespace Pryvd.Sessions.Observer;
 /// <summary>In-memory ring buffer of the most recently applied log entries, used to serve observers without disk reads.</summary>
 /// <param name="applied">The applied index at creation.</param>
 /// <param name="onlyWhileRead">
-/// True to buffer entries only while observers are reading them; a new observer is then served from the log first. In a cluster
-/// under load, buffering entries that nobody read reduced write throughput by 6 % because of garbage collection.
+/// True to buffer log entries only while observer nodes are reading them. A newly connected observer is then served from the log
+/// on disk at first. In a cluster under load, buffering unread entries reduced write throughput by 6 % because of garbage
+/// collection.
 /// </param>
 /// <param name="maxEntries">Maximum number of entries.</param>
 /// <param name="maxBytes">Maximum total size of the entries.</param>
@@ -26,7 +27,7 @@ internal sealed class AppliedTail(
     private int _count;
     private long _bytes;
 
-    /// <summary>Number of entries added since the last read.</summary>
+    /// <summary>Number of log entries added to the buffer since an observer last read from it.</summary>
     private long _unread = onlyWhileRead ? maxEntries : 0;
 
     public void Add(IReadOnlyList<Entry> entries)
@@ -70,8 +71,8 @@ internal sealed class AppliedTail(
     }
 
     /// <summary>
-    /// Returns the buffered entries after the given index, or null if the next entry is no longer buffered. At least one entry is
-    /// returned if any exist. The buffer lags slightly behind the state.
+    /// Returns the buffered log entries after the given index, or null if the first of them is no longer buffered. At least one
+    /// entry is returned if any exist. An entry reaches the buffer shortly after it is applied to the state.
     /// </summary>
     public IReadOnlyList<Entry>? TryRead(LogIndex after, int remainingBytes)
     {

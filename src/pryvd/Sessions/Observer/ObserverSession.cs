@@ -73,8 +73,8 @@ public sealed class ObserverSession : ClusterSession
         IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
 
     /// <summary>
-    /// Whether other observers may replicate from this node. False for an observer that is about to become a Raft member, because
-    /// observers assume that a member has no upstream node.
+    /// Whether other observers may replicate from this node. False if this observer is about to become a Raft member, because the
+    /// other observers assume that a member does not itself replicate from an upstream node.
     /// </summary>
     public override bool MayServe =>
         Store.Applied > LogIndex.Zero
@@ -158,14 +158,15 @@ public sealed class ObserverSession : ClusterSession
         }
     }
 
-    /// <summary>Records the upstream's status from a received frame.</summary>
+    /// <summary>Records the status that the upstream node sent in a message of the replication stream.</summary>
     internal void UpdateUpstream(UpstreamStatus status)
     {
         var before = Leader;
         (_upstream, IsAttached) = (status, true);
         if (status.Reported.StateAgeMs >= 0)
         {
-            // Compute when the upstream node's state was last known to be current: StateAgeMs before it sent the frame.
+            // Compute when the upstream node's state was last known to be up to date. That was StateAgeMs milliseconds before the
+            // upstream node sent this status.
             var asOf = status.ReceivedAt - (long)(status.Reported.StateAgeMs / 1000.0 * Stopwatch.Frequency);
             _age.RecordCommit(new LogIndex(status.Reported.Applied), Store.Applied, asOf);
         }
@@ -188,7 +189,8 @@ public sealed class ObserverSession : ClusterSession
     {
         Stop();
 
-        // Ignore a failure of the replication task. It fails if it was waiting for free disk space and that wait was aborted.
+        // Ignore a failure of the replication task. During shutdown, the task fails if it was waiting for free disk space,
+        // because that wait is aborted.
         await Task.WhenAny(_pulling);
         _stop.Dispose();
     }

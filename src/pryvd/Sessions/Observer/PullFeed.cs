@@ -50,8 +50,8 @@ internal sealed class PullFeed(
     }
 
     /// <summary>
-    /// Returns the next entries, or null if a snapshot is needed. An observer without state always needs a snapshot, because the
-    /// log does not contain the initial data.
+    /// Returns the next log entries to send, or null if the observer needs a snapshot. An observer without state always needs a
+    /// snapshot, because the log does not contain the cluster's initial data.
     /// </summary>
     private IReadOnlyList<Entry>? Next()
     {

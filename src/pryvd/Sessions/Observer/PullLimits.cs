@@ -17,12 +17,15 @@ internal static class PullLimits
     /// <summary>An observer considers its upstream node dead if that node sends nothing for this long.</summary>
     public static readonly TimeSpan UpstreamTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>If an upstream has had no leader contact for this long, the observer tries another upstream.</summary>
+    /// <summary>
+    /// If the node from which an observer replicates has had no contact with the leader for this long, the observer tries another
+    /// node.
+    /// </summary>
     public static readonly TimeSpan MaxLeaderContactAge = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Maximum number of replication hops between a Raft member and an observer. A planned replication tree is never this deep.
-    /// An observer at this depth waits for a better upstream node.
+    /// Maximum number of replication hops between a Raft member and an observer. In normal operation, chains of observers are
+    /// never this long. An observer at this depth waits for an upstream node that is closer to a member.
     /// </summary>
     public const int MaxDepth = 12;
 

@@ -1,8 +1,8 @@
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Tracks the observers that are pulling from this node. When an observer reconnects, its previous stream is closed, because a
-/// broken connection may not have been detected yet.
+/// Tracks the observers that replicate the cluster state from this node. When an observer reconnects, its previous stream is
+/// closed, because this node may not have noticed yet that the old connection broke.
 /// </summary>
 internal sealed class PullSlots
 {
@@ -15,7 +15,7 @@ internal sealed class PullSlots
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _closed;
 
-    /// <summary>The ids of the nodes being served.</summary>
+    /// <summary>The ids of the observer nodes that currently replicate from this node.</summary>
     public IReadOnlyList<string> Children
     {
         get
@@ -27,7 +27,9 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>Returns a slot, or null if all slots are in use or the session is closing.</summary>
+    /// <summary>
+    /// Reserves a slot for an observer's replication stream. Returns null if all slots are in use or the session is closing.
+    /// </summary>
     public Slot? TryAcquire(string child, int capacity)
     {
         lock (_gate)
@@ -102,7 +104,7 @@ internal sealed class PullSlots
 
         public string Child => child;
 
-        /// <summary>Cancelled when the slot is reclaimed.</summary>
+        /// <summary>Cancelled when the observer loses its slot and its replication stream must end.</summary>
         public CancellationToken Ended => _ended.Token;
 
         public void End() => _ended.Cancel();

@@ -3,7 +3,7 @@ using Pryvd.Peers;
 
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>Builds the status that a node sends to the observers that pull from it.</summary>
+/// <summary>Builds the status that a node sends to the observers that replicate the cluster state from it.</summary>
 internal static class PullStatus
 {
     public static Standing Create(ClusterSession session)

@@ -78,7 +78,10 @@ internal sealed class PullStream(
             SnapshotOffset = intake.NextOffset,
         };
 
-    /// <summary>Returns false if the observer should look for another upstream.</summary>
+    /// <summary>
+    /// Processes one message of the replication stream. Returns false if the observer should look for another node to replicate
+    /// from.
+    /// </summary>
     private bool HandleFrame(PullFrame frame)
     {
         if (frame.NewerEpoch > session.Epoch.Value)
@@ -102,7 +105,10 @@ internal sealed class PullStream(
         return !ShouldSwitchUpstream();
     }
 
-    /// <summary>Rejects an upstream that has lost contact with the leader or is too many hops from a member.</summary>
+    /// <summary>
+    /// Throws if the node from which this observer replicates has lost contact with the leader, or is too many hops from a Raft
+    /// member.
+    /// </summary>
     private void RequireHealthyUpstream(PullFrame frame)
     {
         if (frame.Standing.Depth >= PullLimits.MaxDepth)
@@ -157,9 +163,11 @@ internal sealed class PullStream(
         new(new Status(StatusCode.Unavailable, $"Disconnected from upstream {upstream.Address}: {reason}."));
 }
 
-/// <summary>The current upstream and its last reported status.</summary>
-/// <param name="IsPlanned">Whether the upstream was chosen from the planned replication tree. If false, other nodes must not pull
-/// from this node.</param>
+/// <summary>The node from which this observer replicates (its upstream node), and that node's last reported status.</summary>
+/// <param name="IsPlanned">
+/// Whether the upstream node was chosen according to the cluster's planned replication topology. If false, other nodes must not
+/// replicate from this node.
+/// </param>
 /// <param name="ReceivedAt">Monotonic timestamp at which the status was received.</param>
 public sealed record UpstreamStatus(TreeNode Node, bool IsPlanned, Standing Reported, long ReceivedAt);
 

@@ -7,7 +7,10 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>Keeps an observer connected to the best upstream that accepts it, and switches when that upstream fails.</summary>
+/// <summary>
+/// Keeps an observer connected to the best available node from which to replicate the cluster state. Switches to another node
+/// when the current one fails.
+/// </summary>
 internal sealed class Puller(ObserverSession session, CancellationToken stop)
 {
     private readonly UpstreamChoice _choice = new();
@@ -95,8 +98,8 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     }
 
     /// <summary>
-    /// Returns the alternative upstream nodes that a rejecting node suggested. An observer without cluster state needs these
-    /// suggestions, because it knows only the peers that it contacted when joining.
+    /// Returns the nodes that a peer suggested replicating from when it rejected this observer. An observer without cluster state
+    /// needs these suggestions, because it knows only the peers that it contacted when joining.
     /// </summary>
     private static IReadOnlyList<TreeNode> Alternatives(RpcException rejection)
     {

@@ -40,7 +40,7 @@ internal static class ReadIndexClient
         }
         catch (Exception failure) when (failure is RpcException or TimeoutException or OperationCanceledException)
         {
-            // The caller retries until its own deadline and then reports the failure.
+            // Return null without logging or throwing. The caller retries until its own deadline and then reports the failure.
             return null;
         }
     }

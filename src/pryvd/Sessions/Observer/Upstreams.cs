@@ -3,7 +3,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>Lists the nodes in the observers' replication tree, based on the local state.</summary>
+/// <summary>
+/// Lists the nodes from which observers can replicate the cluster state, based on this node's copy of that state.
+/// </summary>
 internal static class Upstreams
 {
     /// <summary>Returns the members in the Raft configuration and the observers that are in service.</summary>
@@ -25,8 +27,8 @@ internal static class Upstreams
     }
 
     /// <summary>
-    /// Returns this node's upstream candidates. Falls back to the peers recorded at join time if the state lists no candidates
-    /// yet.
+    /// Returns the nodes from which this observer could replicate. If the cluster state lists none yet, returns the peers that
+    /// were recorded when this node joined.
     /// </summary>
     public static IReadOnlyList<TreeNode> Candidates(ClusterSession session)
     {

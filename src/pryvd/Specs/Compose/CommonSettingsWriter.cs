@@ -3,7 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes the settings of a compose service that have the same form in a component and in a part.</summary>
+/// <summary>
+/// Writes the compose service settings whose syntax is the same whether the service becomes a whole component or one service
+/// (part) within a component.
+/// </summary>
 internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter component, ComposeEnvironment environment)
 {
     /// <summary>Writes the 'image' key.</summary>

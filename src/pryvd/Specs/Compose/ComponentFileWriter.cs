@@ -5,8 +5,8 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Writes a component file that looks hand-written. Short lists go on one line, scripts are written as blocks, and comments mark
-/// where the user must decide something.
+/// Writes a component file in a layout that is easy to read and edit. Short lists go on one line, scripts are written as YAML
+/// blocks, and comments show where the user must decide something.
 /// </summary>
 internal sealed class ComponentFileWriter
 {

@@ -14,17 +14,23 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public string Folder { get; init; } = "";
 
     /// <summary>
-    /// Lists the files below a folder in sorted order. The list is cut off when it has too many files to embed.
+    /// Lists the files below a folder in sorted order. The list is truncated if the folder has too many files to embed in a
+    /// component file.
     /// </summary>
     public Func<string, IReadOnlyList<string>> FilesIn { get; init; } = _ => [];
 
-    /// <summary>Summarizes a folder or file. If null, <see cref="FilesIn"/> is used.</summary>
+    /// <summary>
+    /// Returns a summary of a local folder or file, such as its number of files. If this function is null, <see cref="FilesIn"/>
+    /// is used instead.
+    /// </summary>
     public Func<string, LocalContent>? Inspect { get; init; }
 
     /// <summary>The host name of this machine.</summary>
     public string Machine { get; init; } = "";
 
-    /// <summary>The project record that the cluster stored when this compose project was last applied.</summary>
+    /// <summary>
+    /// The mapping of volumes to data folders that the cluster stored when this compose project was last applied.
+    /// </summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>Lists the files that match an absolute pattern such as <c>/etc/app/*.env</c>, in sorted order.</summary>
@@ -76,13 +82,14 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public IReadOnlyDictionary<string, string> StoredVariables { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// The component versions stored in the cluster, current version first. The import reuses their folder names.
+    /// The component versions stored in the cluster, current version first. The import reuses the data folder names from these
+    /// versions.
     /// </summary>
     public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
 
     /// <summary>
     /// Maximum number of files in a folder that is embedded in the component file. A folder with more files is uploaded
-    /// separately as a bundle.
+    /// separately, as an archive called a bundle.
     /// </summary>
     public const int MaxEmbeddedFiles = 32;
 

@@ -65,7 +65,8 @@ internal sealed partial class ComposeInterpolator
     public string Project { get; set; } = "";
 
     /// <summary>
-    /// The --scope option that limits a cluster variable to this component. Component scope has the highest precedence.
+    /// The --scope command-line option that limits a cluster variable to this component. A variable with this scope overrides
+    /// variables of the same name in all other scopes.
     /// </summary>
     public string Scope => Project.Length > 0 ? $"--scope component/{Project} " : "";
 
@@ -85,8 +86,8 @@ internal sealed partial class ComposeInterpolator
     public void Add(string file, FileContext source) => _sources[file] = source;
 
     /// <summary>
-    /// Creates the variables and base folder for a compose file that another file references. The env files supply the variables
-    /// that the outer context does not define.
+    /// Creates the context (variables and base folder) for a compose file that another file references. Variables come from the
+    /// referencing file's context first, and from the env files otherwise.
     /// </summary>
     public FileContext CreateContext(FileContext outer, string folder, IReadOnlyList<string> files)
     {
@@ -185,7 +186,9 @@ internal sealed partial class ComposeInterpolator
             _ => [],
         };
 
-    /// <summary>Interpolates a value with secrets replaced, without adding notes about unset variables.</summary>
+    /// <summary>
+    /// Interpolates a value and replaces its secrets with placeholders. Unset variables are not reported to the user.
+    /// </summary>
     private string PublicText(YamlNode? node) =>
         Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, (_, name) =>
             Variable(ClusterVariables.Prefix + name)
@@ -203,16 +206,18 @@ internal sealed partial class ComposeInterpolator
     /// <inheritdoc cref="SecretExtractor.ReferencedIn"/>
     public IReadOnlyDictionary<string, string> SecretsIn(string component) => _secrets.ReferencedIn(component);
 
-    /// <summary>Interpolates a scalar. Returns empty for other nodes. Unset variables become empty.</summary>
+    /// <summary>
+    /// Interpolates the variables in a YAML scalar. Unset variables become empty strings. Returns an empty string if the YAML
+    /// node is not a scalar.
+    /// </summary>
     public string Interpolate(YamlNode? node) => Fill(node, node is null ? ValueOf : SourceAt(node.At).ValueOf, EmptyWithNote);
 
     /// <summary>Returns the text of a scalar with a <see cref="Variable"/> placeholder for each variable.</summary>
     public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
 
     /// <summary>
-    /// Interpolates a value that is passed to an instance. A required variable that is not set is replaced with a reference to a
-    /// cluster variable. If the component is only written to a file and not applied, all unset variables are replaced in this
-    /// way.
+    /// Interpolates a value that an instance will receive. A required variable that is not set becomes a reference to a cluster
+    /// variable. If the import only writes a component file and does not apply it, every unset variable becomes such a reference.
     /// </summary>
     public string ForInstance(YamlNode? node)
     {
@@ -261,7 +266,7 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Replaces a command argument with a cluster variable if it follows a secret option such as --password.</summary>
     public string SealOptionValue(string option, string argument) => _secrets.SealOptionValue(option, argument);
 
-    /// <summary>Replaces the secrets in a text of the project with cluster variables.</summary>
+    /// <summary>Replaces the secrets in a string from the compose project with references to cluster variables.</summary>
     public string ReplaceSecrets(string text) => _secrets.ReplaceSecrets(text);
 
     /// <summary>
@@ -288,8 +293,8 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
     public static string ForComponent(string text)
     {
-        // An unclosed "${" must be escaped only if a variable follows it, because the variable's closing brace would then close
-        // it.
+        // Escape an unclosed "${" only if a variable follows it. Without the escape, that variable's closing brace would be read
+        // as the end of the "${".
         var end = text.LastIndexOf(Close) + 1;
         return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..]))
             .Replace($"{Open}", "${", StringComparison.Ordinal)

@@ -10,7 +10,7 @@ internal static class ComposeMerger
 {
     private const string Services = "services";
 
-    /// <summary>Maps whose keys are chosen by the user.</summary>
+    /// <summary>The compose keys whose value is a map with user-chosen keys.</summary>
     private static readonly string[] UserNamedMaps =
     [
         Services,
@@ -21,13 +21,15 @@ internal static class ComposeMerger
         "services.*.ulimits",
     ];
 
-    /// <summary>Lists and maps that are replaced as one value instead of being merged.</summary>
+    /// <summary>
+    /// The compose keys whose list or map value is replaced as a whole by a later file, instead of being merged.
+    /// </summary>
     private static readonly HashSet<string> ReplacedKeys = new(
         ["services.*.command", "services.*.entrypoint", "services.*.healthcheck.test", "services.*.ulimits.*"],
         StringComparer.Ordinal
     );
 
-    /// <summary>Lists that may also be written as maps.</summary>
+    /// <summary>The compose keys whose value may be written either as a list of name-value pairs or as a map.</summary>
     private static readonly HashSet<string> Pairs = new(
         "annotations dns dns_opt dns_search env_file environment extra_hosts label_file labels sysctls tmpfs deploy.labels build.args build.labels"
             .Split(' ')
@@ -35,7 +37,7 @@ internal static class ComposeMerger
         StringComparer.Ordinal
     );
 
-    /// <summary>Maps that may also be written as lists of their keys.</summary>
+    /// <summary>The compose keys whose value may be written either as a map or as a list of the map's keys.</summary>
     private static readonly HashSet<string> Groups = new(
         "depends_on networks models".Split(' ').Select(key => $"services.*.{key}"),
         StringComparer.Ordinal

@@ -3,11 +3,13 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Converts a compose project to one component, with one part per service.</summary>
+/// <summary>
+/// Converts a compose project to one component. Each compose service becomes one program (part) of that component.
+/// </summary>
 public static partial class ComposeProject
 {
     /// <summary>Imports a compose project.</summary>
-    /// <param name="file">Name of the compose file, used in notes.</param>
+    /// <param name="file">Name of the compose file, used in messages to the user.</param>
     /// <param name="environment">Provides the variables and files that the compose file references.</param>
     public static ImportedProject Import(string file, string yaml, ComposeEnvironment environment)
     {
@@ -77,7 +79,8 @@ public static partial class ComposeProject
     }
 
     /// <summary>
-    /// Returns the text of the files that the component references, whether they come from the project or from x-pryvd keys.
+    /// Returns the text of each file that the component references. This includes files named by the compose settings and files
+    /// named under the x-pryvd extension key.
     /// </summary>
     private static Dictionary<string, string> ReferencedFiles(
         string component,

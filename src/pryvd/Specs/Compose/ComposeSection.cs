@@ -38,7 +38,7 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     /// <inheritdoc cref="ComposeInterpolator.Scope"/>
     public string Scope => interpolator.Scope;
 
-    /// <summary>Replaces the secrets in a text of the project with cluster variables.</summary>
+    /// <summary>Replaces the secrets in a string from the compose project with references to cluster variables.</summary>
     public string ReplaceSecrets(string text) => interpolator.ReplaceSecrets(text);
 
     /// <summary>Returns the secrets that a text references, by variable name.</summary>
@@ -54,8 +54,8 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     public string? PublicValueOf(string name) => interpolator.Main.PublicValueOf(name);
 
     /// <summary>
-    /// Returns the labels as NAME=VALUE, without marking the key as used. For duplicate names the last one wins, as with override
-    /// files.
+    /// Returns the 'labels' entries as NAME=VALUE, without marking that key as imported. If a name occurs twice, the last value
+    /// is used, as with override files.
     /// </summary>
     public IReadOnlyList<string> Labels() =>
         Peek("labels") switch
@@ -108,9 +108,9 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public ComposeSection Wrap(YamlMap item) => new(item, interpolator, notes);
 
-    /// <summary>Reads a quantity. An invalid value is skipped and reported in a note.</summary>
+    /// <summary>Reads a quantity, such as a size or duration. An invalid value is skipped and reported to the user.</summary>
     /// <param name="read">Converts the text; returns null if the text is invalid.</param>
-    /// <param name="expected">Describes the expected value, for the note.</param>
+    /// <param name="expected">Describes the expected value, for the message about an invalid value.</param>
     public string? Amount(string key, Func<string, string?> read, string expected)
     {
         if (Text(key) is not { } text)
@@ -133,19 +133,21 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public void AddNote(string key, string advice) => notes.Add(PositionOf(key), key, advice);
 
-    /// <summary>Adds the standard advice for a key that has no equivalent.</summary>
+    /// <summary>Tells the user that a compose key has no equivalent in pryvd, with the standard advice for that key.</summary>
     public void NoteUnsupported(string key, string path) => notes.AddUnusedKey(PositionOf(key), key, path);
 
     public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
 
-    /// <summary>Records a warning that a service would lack data that it has in compose.</summary>
+    /// <summary>Records a warning that the imported service would be missing data that it can access under compose.</summary>
     public void AddMissingData(SourcePosition at, string advice) =>
         notes.MissingData.Add(new ImportNote(at.File ?? notes.File, at.Line, "volumes", advice));
 
     public void AddNote(ServiceVariable variable, string advice) =>
         notes.Add(new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, advice));
 
-    /// <summary>Adds notes for all unused keys, except extensions and empty values.</summary>
+    /// <summary>
+    /// Tells the user about each key that the import did not use. Extension keys and keys with empty values are skipped.
+    /// </summary>
     /// <param name="prefix">The parent keys of this map, such as <c>deploy.</c></param>
     public void NoteUnusedKeys(string prefix = "")
     {

@@ -4,17 +4,19 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Infers a compose project's data folders from its component in the cluster. This is needed for folders that are missing from
-/// the stored project record. A folder is missing there if version 0.4 created it, or if the project was imported to a component
-/// file and that file was applied.
+/// Infers a compose project's data folders from the component that the cluster already stores for the project. This is needed
+/// when the cluster's stored mapping of volumes to folders lacks a folder. That happens if version 0.4 created the folder, or if
+/// the project was first converted to a component file and that file was applied.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
 {
-    /// <summary>The parts of the current version.</summary>
+    /// <summary>The services (parts) in the component's current version.</summary>
     public IReadOnlyList<ComponentSpec> Parts { get; } = versions is [var current, ..] ? current.Parts : [];
 
-    /// <summary>Returns the name of the data folder that the part currently mounts at a container path, or null.</summary>
+    /// <summary>
+    /// Returns the name of the data folder that a service (part) currently mounts at a container path, or null if there is none.
+    /// </summary>
     public string? FolderAt(string part, string target) =>
         Parts.FirstOrDefault(known => known.Name == part)?.Folders.GetValueOrDefault(target);
 
@@ -22,7 +24,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     /// Returns the name of the existing data folder for a volume. Returns null for a new volume, even if another volume was
     /// previously mounted at the same path.
     /// </summary>
-    /// <param name="path">The path from which a new name would be derived.</param>
+    /// <param name="path">The path from which the folder name would be derived if the volume were new.</param>
     /// <param name="isTaken">Returns whether a data folder already belongs to another volume or host path.</param>
     public string? NameOf(Service service, ServiceVolume volume, string path, Func<string, bool> isTaken)
     {
@@ -69,7 +71,9 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         };
     }
 
-    /// <summary>Whether the current component version embeds the files of this volume in the service's part.</summary>
+    /// <summary>
+    /// Whether the files of this volume are embedded in the current component version, in the settings for this service.
+    /// </summary>
     public bool IsEmbedded(Service service, ServiceVolume volume) =>
         Parts.Any(part => part.Name == service.Name && HasFilesBelow(part, volume.Target));
 
@@ -83,8 +87,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
             .ToLookup(folder => folder.Name, folder => folder.Mount, StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns the existing data folders whose container path the service no longer mounts. The same volume may now be mounted at
-    /// another path.
+    /// Returns the service's existing data folders whose container path is no longer a mount point in the compose file. The
+    /// volume that used such a folder may now be mounted at another path.
     /// </summary>
     private IEnumerable<string> UnmountedFolders(Service service) =>
         versions

@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// Handles the <c>x-pryvd</c> extension, which lets a compose file contain pryvd settings that have no compose equivalent.
-/// Top-level settings apply to the component. Settings in a service apply to that service's part.
+/// Top-level settings apply to the whole component. Settings in a service apply only to that service.
 /// </summary>
 internal static class ExtensionKeys
 {
@@ -13,8 +13,8 @@ internal static class ExtensionKeys
     private const string Parts = "parts";
 
     /// <summary>
-    /// Number of nesting levels of a component or part in which x-pryvd keys are merged with the generated keys. Deeper values
-    /// are replaced as a whole.
+    /// Number of nesting levels down to which x-pryvd keys are merged with the keys that the import generated. At deeper levels,
+    /// an x-pryvd value replaces the generated value as a whole.
     /// </summary>
     private const int MergeDepth = 2;
 

@@ -79,8 +79,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Handles host paths that lie inside another mounted host path and have no data of their own. Each is mapped into the data
-    /// folder of the enclosing path, because services write to the inner path through the enclosing mount.
+    /// Handles host paths that lie inside another mounted host path and have no data of their own. Each inner path is mapped into
+    /// the data folder of the outer path, because services write to the inner path through the outer mount.
     /// </summary>
     public void NestUnwritten()
     {
@@ -108,8 +108,8 @@ internal sealed partial class FolderNames
         ];
 
     /// <summary>
-    /// Formats a mount source for the project record and for notes. A path inside the project folder is made relative to that
-    /// folder.
+    /// Formats a volume name or host path for storage in the cluster and for messages. A path inside the project folder is made
+    /// relative to that folder.
     /// </summary>
     public string Display(string source)
     {

@@ -3,7 +3,8 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Collects the notes that an import shows to the user. Identical advice for several lines is merged into one note.
+/// Collects the notes (advice and warnings) that an import shows to the user. Identical advice for several lines is merged into
+/// one note.
 /// </summary>
 /// <param name="file">The compose file.</param>
 /// <param name="advice">Returns the advice for a key that has no equivalent, or null for no note.</param>
@@ -26,7 +27,8 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
     }
 
     /// <summary>
-    /// Warnings that services would lack data that they have in compose. Any such warning stops the project from being applied.
+    /// Warnings that imported services would be missing data that they can access under compose. The project is not applied if
+    /// there is any such warning.
     /// </summary>
     public List<ImportNote> MissingData { get; } = [];
 

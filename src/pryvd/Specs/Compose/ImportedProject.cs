@@ -1,6 +1,8 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The result of importing a compose project: one component, with one part per service.</summary>
+/// <summary>
+/// The result of importing a compose project: one component, in which each compose service is one program (part).
+/// </summary>
 /// <param name="Name">Name of the compose project and of the component.</param>
 /// <param name="Yaml">The component file; empty if there is an error.</param>
 /// <param name="Folders">Maps the volumes and host paths to subfolders of the instance's data folder.</param>
@@ -19,15 +21,16 @@ public sealed record ImportedProject(
     /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];
 
-    /// <summary>The names of the services that become parts.</summary>
+    /// <summary>The names of the compose services that are included in the component.</summary>
     public IReadOnlyList<string> Services { get; init; } = [];
 
     /// <summary>The mapping of volumes to data folders, which the cluster stores when the compose project is applied.</summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>
-    /// Notes about data that services can see in compose but would lack in pryvd. Each note explains how to preserve the data.
-    /// Unless the project is being applied, these notes also appear in the general list of notes.
+    /// Warnings about data that services can access under compose but would be missing in pryvd. Each warning explains how to
+    /// preserve the data. If the project is only converted and not applied, these warnings also appear in the general list of
+    /// notes.
     /// </summary>
     public IReadOnlyList<ImportNote> MissingData { get; init; } = [];
 
@@ -35,8 +38,13 @@ public sealed record ImportedProject(
     public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
 }
 
-/// <summary>A data folder of a part. Parts that share a folder have the same <paramref name="Home"/>.</summary>
-/// <param name="Part">Name of the part, which equals the service name.</param>
+/// <summary>
+/// A data folder that one service (part) of the component mounts. Services that share a folder have the same
+/// <paramref name="Home"/>.
+/// </summary>
+/// <param name="Part">
+/// Name of the compose service that mounts the folder. The component's corresponding part has the same name.
+/// </param>
 /// <param name="Target">The path in the container.</param>
 /// <param name="Source">The volume name in the container engine, or a host path as written in the compose file; empty for an
 /// anonymous volume.</param>

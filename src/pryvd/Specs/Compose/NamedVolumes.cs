@@ -8,7 +8,7 @@ namespace Pryvd.Specs.Compose;
 internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator interpolator)
 {
     /// <summary>
-    /// Returns a service's volume with the settings from the matching entry in the top-level 'volumes' section added.
+    /// Returns a service's volume, extended with the settings from the matching entry in the top-level 'volumes' section.
     /// </summary>
     public ServiceVolume Resolve(ServiceVolume volume)
     {

@@ -181,7 +181,7 @@ internal sealed class PartSettings(
         return null;
     }
 
-    /// <summary>Formats a node as JSON without whitespace.</summary>
+    /// <summary>Formats a YAML node as JSON without whitespace.</summary>
     private static string Json(YamlNode node) =>
         node switch
         {

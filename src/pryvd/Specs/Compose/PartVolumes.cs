@@ -58,7 +58,8 @@ internal sealed partial class PartVolumes
     private int RemainingFileCount => SpecLimits.Files - _namedFileCount - _files.Count;
 
     /// <summary>
-    /// Whether the service lists its own bundles under x-pryvd. These replace the bundles that the import generates.
+    /// Whether the service lists its own bundles (folders uploaded to the cluster) under x-pryvd. These replace the bundles that
+    /// the import generates.
     /// </summary>
     private bool HasOwnBundles => (_service.Keys.Peek("x-pryvd") as YamlMap)?.Find("bundles") is not null;
 
@@ -148,8 +149,8 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Adds a mounted folder or file that no service writes to. It is embedded or uploaded as a bundle if possible. An empty
-    /// folder becomes a data folder.
+    /// Adds a mounted folder or file that no service writes to. If possible, its content is embedded in the component file or
+    /// uploaded to the cluster as an archive (bundle). An empty folder becomes a data folder.
     /// </summary>
     private void AddConfiguration(ServiceVolume volume)
     {
@@ -186,9 +187,9 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Whether to embed the files in the component file instead of uploading them as a bundle. Embedded files can be read in the
-    /// component file, and their secrets are stored as cluster secrets. A bundle behaves more like a compose mount, because it
-    /// hides the whole folder in the image.
+    /// Whether to embed the files in the component file instead of uploading them as an archive (bundle). Embedded files are
+    /// readable in the component file, and their secrets are stored as cluster secrets. A bundle is closer to a compose mount,
+    /// because it hides all of the image's files in that folder.
     /// </summary>
     private bool IsBetterEmbedded(ServiceVolume volume, IReadOnlyList<ProjectFiles.File> files) =>
         volume.IsFile
@@ -263,7 +264,10 @@ internal sealed partial class PartVolumes
         }
     }
 
-    /// <summary>Packages a data folder's local files as a bundle, or reports why that is not possible.</summary>
+    /// <summary>
+    /// Packages the local files of a data folder as an archive (bundle) to upload to the cluster, or reports why that is not
+    /// possible.
+    /// </summary>
     private void AddLocalFiles(ServiceVolume volume)
     {
         var folder = _folders.RecordOf(volume);
@@ -330,8 +334,9 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Warns if many previously copied files are missing from the local folder, as in a fresh checkout without the data. Files
-    /// that are missing locally are also deleted in the cluster.
+    /// Warns if many of the files that were copied to the cluster earlier are now missing from the local folder. This can happen
+    /// in a fresh checkout that lacks the data. The warning matters because files that are missing locally are also deleted in
+    /// the cluster.
     /// </summary>
     private void NoteLostFiles(ServiceVolume volume, LocalContent content)
     {

@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Writes the component file of a compose project.</summary>
 /// <param name="name">The project name.</param>
 /// <param name="document">The compose file.</param>
-/// <param name="services">The services that become parts.</param>
+/// <param name="services">The compose services to include in the component.</param>
 /// <param name="files">The files to embed in the component.</param>
 internal sealed class ProjectComponent(
     string name,

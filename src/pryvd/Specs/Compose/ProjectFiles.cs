@@ -5,14 +5,16 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Imports the configuration files that a compose project mounts into containers, and embeds them in the parts. The content may
-/// be inline or in files next to the compose file.
+/// Imports the configuration files that a compose project mounts into containers, and embeds them in the component. Their content
+/// may be inline in the compose file or in files next to it.
 /// </summary>
 /// <param name="document">The compose file, with its 'configs' and 'secrets'.</param>
 /// <param name="environment">Provides the files.</param>
 internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvironment environment)
 {
-    /// <summary>Maximum total size of the files, which leaves space for the rest of the component.</summary>
+    /// <summary>
+    /// Maximum total size of the embedded files. The limit leaves room for the other settings within the component's size limit.
+    /// </summary>
     private const int MaxBytes = 128 << 10;
 
     private readonly ComposeSection _configs = document.Child("configs");
@@ -37,7 +39,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// Returns the files of a host folder or host file, with their paths in the container. Returns null if they are not all text,
     /// or are too many or too large to import.
     /// </summary>
-    /// <param name="maxFiles">How many more files the part can have.</param>
+    /// <param name="maxFiles">How many more files can be embedded for this service.</param>
     public IReadOnlyList<File>? ReadVolume(ServiceVolume volume, int maxFiles)
     {
         var paths = volume.IsFile ? [volume.Source] : environment.FilesIn(volume.Source);
@@ -72,7 +74,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>
-    /// Creates the entry for a file that the program modifies. The imported content is only the initial content.
+    /// Creates the component file entry for a mounted file that the service writes to. The imported content is used only as the
+    /// file's initial content.
     /// </summary>
     /// <param name="isPopulated">Whether the data already exists or will be copied, so that no initial content is needed.</param>
     public File CreateSeedFile(ServiceVolume volume, string name, bool isPopulated)
@@ -93,8 +96,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>
-    /// Reserves space for more files, or returns false if they do not fit. Files with a private key do not count, because they
-    /// are stored as secrets.
+    /// Counts more files against the total size limit for embedded files, or returns false if they do not fit. Files with a
+    /// private key do not count, because they are stored as secrets.
     /// </summary>
     private bool TryReserve(IEnumerable<string> contents)
     {
@@ -207,7 +210,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
             return null;
         }
 
-        // Store the secret as a cluster secret. Each node that needs the secret decrypts it.
+        // Store the compose secret as a cluster secret. Each node that needs the secret decrypts it.
         var variable = definition.Text("environment") ?? name;
         var value = definition.Text("content")
             ?? (definition.Path("file") is { } secret ? environment.ReadConfigFile(secret) : document.Variable(variable));
@@ -240,7 +243,9 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         return name;
     }
 
-    /// <summary>Returns a short, recognizable path within the part's files folder.</summary>
+    /// <summary>
+    /// Returns a short, recognizable path for a file, relative to the folder that holds the service's embedded files.
+    /// </summary>
     private string RelativePathOf(string path) =>
         string.Join(
             '/',
@@ -261,18 +266,19 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     )]
     private static partial Regex PrivateKey();
 
-    /// <summary>A configuration file that is mounted into a part's container.</summary>
-    /// <param name="RelativePath">The path within the part's files folder.</param>
+    /// <summary>A configuration file that is mounted into a service's container.</summary>
+    /// <param name="RelativePath">The path relative to the folder that holds the service's embedded files.</param>
     /// <param name="Key">The component file key under which the content is written: 'text' or 'template'.</param>
     /// <param name="Content">The file's content, or the path of a file that contains it.</param>
     /// <param name="Mount">The path in the container.</param>
     public sealed record File(string RelativePath, string Key, string Content, bool IsPath, string Mount, string Mode)
     {
-        /// <summary>Whether the program writes to the file.</summary>
+        /// <summary>Whether the service writes to the file.</summary>
         public bool IsWritten { get; init; }
 
         /// <summary>
-        /// Whether the file is sent as a bundle because it cannot be embedded. If true, the content field holds the file's path.
+        /// Whether the file cannot be embedded and is uploaded separately, as an archive (bundle). If true, the content field
+        /// holds the file's path.
         /// </summary>
         public bool IsBundle { get; init; }
 

@@ -4,8 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files exactly when
-/// they share them in compose. After the project is edited, services find the same data as they would in compose.
+/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files in pryvd if
+/// and only if they share files in compose. After the compose file is edited, each service sees the same data that it would see
+/// in compose.
 /// </summary>
 internal sealed partial class ProjectFolders
 {
@@ -91,8 +92,8 @@ internal sealed partial class ProjectFolders
     }
 
     /// <summary>
-    /// Returns the host folders that lie inside this volume in compose, but have a separate data folder in pryvd. Each of them
-    /// needs an extra mount. A folder is omitted if another volume of the service covers its container path.
+    /// Returns the host folders that are nested inside this volume in compose, but have a separate data folder in pryvd. Each
+    /// such folder needs an extra mount. A folder is omitted if another volume of the service is mounted over its container path.
     /// </summary>
     public IEnumerable<(RecordedFolder Folder, string Target)> DisplacedIn(Service service, ServiceVolume volume)
     {
@@ -135,7 +136,10 @@ internal sealed partial class ProjectFolders
         volume.IsConfiguration
         && !_written.Overlaps(volume.Source, above => above != "." && !ProjectPath.IsBelow(_environment.Folder, above));
 
-    /// <summary>Whether the volume stays a host mount: system paths, and read-only folders outside the project.</summary>
+    /// <summary>
+    /// Whether the volume stays a direct mount of a host path. This applies to system paths and to read-only folders outside the
+    /// project.
+    /// </summary>
     public bool IsHostMount(ServiceVolume volume) =>
         BelongsToMachine(volume) || (volume is { IsPath: true, IsFile: false, Source: ['/', ..] } && IsConfiguration(volume));
 
@@ -153,8 +157,8 @@ internal sealed partial class ProjectFolders
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
 
     /// <summary>
-    /// Reports the data folders that the current component version writes to but the edited project no longer mounts. If a new,
-    /// empty folder may have taken the place of such a folder, the data is reported as missing. Call this after adding all
+    /// Tells the user about data folders that the current component version writes to but the edited compose file no longer
+    /// mounts. If a new, empty folder may have replaced one of them, a missing-data warning is added. Call this after adding all
     /// volumes.
     /// </summary>
     public void NoteUnmounted(ComposeSection document)
@@ -266,8 +270,8 @@ internal sealed partial class ProjectFolders
 
         Names.Add(source, PathOf(volume));
 
-        // If the cluster has no record of the project's folders, reuse an existing data folder with the same name. That folder
-        // belongs to the same volume; only the service was renamed.
+        // If the cluster has no stored mapping of volumes to folders, reuse an existing data folder with the same name. Such a
+        // folder is assumed to hold the same volume, mounted by a service that was since renamed.
         if (_environment.Record.Sources.Count == 0 && Existing.Describe(Names.All[source].Name) is { } existing)
         {
             Names.Set(source, existing);
@@ -281,8 +285,8 @@ internal sealed partial class ProjectFolders
 
     /// <summary>
     /// Returns the data folder name for an anonymous volume. As in compose, the volume reuses any data that the service had at
-    /// the same container path. If there is none, the volume is stored in the part's private folder, along with the volumes that
-    /// the image declares.
+    /// the same container path. If there is no such data, the volume is stored in the service's private folder, along with the
+    /// volumes that the image declares.
     /// </summary>
     private string AnonymousName(Service service, ServiceVolume volume)
     {
@@ -300,7 +304,7 @@ internal sealed partial class ProjectFolders
         volume.IsPath || volume.Subpath.Length == 0 ? volume.Source : $"{volume.Source}/{volume.Subpath}";
 
     /// <summary>
-    /// Guesses whether the program writes to a mounted file, based on the file's extension, content and location. A writable
+    /// Guesses whether the service writes to a mounted file, based on the file's extension, content and location. A writable
     /// mount is not enough evidence, because most files that are mounted writable are only read.
     /// </summary>
     private bool IsWrittenFile(ServiceVolume volume)
@@ -359,7 +363,9 @@ internal sealed partial class ProjectFolders
         }
 
         /// <summary>Whether a path is in the set, or is an ancestor or descendant of a path in the set.</summary>
-        /// <param name="counts">Returns whether a folder in the set also overlaps the paths below it.</param>
+        /// <param name="counts">
+        /// Given a folder in the set, returns whether the paths inside that folder count as overlapping it.
+        /// </param>
         public bool Overlaps(string path, Func<string, bool> counts) =>
             _paths.Contains(path)
             || _above.Contains(path)

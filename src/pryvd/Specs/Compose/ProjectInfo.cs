@@ -69,7 +69,7 @@ internal sealed partial record ProjectInfo(
         };
 
     /// <summary>
-    /// Returns a description of the service's network isolation in compose, for use in a note. Empty if the service was not
+    /// Describes how the service's network was isolated in compose, for a message to the user. Empty if the service was not
     /// isolated.
     /// </summary>
     public string IsolationOf(ComposeSection service)

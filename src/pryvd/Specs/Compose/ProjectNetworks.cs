@@ -4,8 +4,8 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Converts the networks of a compose project. In pryvd all parts share one network, so fixed IP addresses can be preserved for
-/// only one of the compose networks.
+/// Converts the networks of a compose project. In pryvd all services of the project share one network, so fixed IP addresses can
+/// be preserved for only one of the compose networks.
 /// </summary>
 /// <param name="networks">The compose file's top-level 'networks' section.</param>
 /// <param name="members">The services that have no special network mode.</param>
@@ -69,7 +69,10 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         return own;
     }
 
-    /// <summary>Returns the networks of a service that other projects can join: external ones and those with a name.</summary>
+    /// <summary>
+    /// Returns the service's networks that other compose projects can join. These are the external networks and the networks with
+    /// an explicit name.
+    /// </summary>
     public IReadOnlyList<string> SharedNetworksOf(Service service) =>
         members.Contains(service) ? [.. NamesOf(service).Select(SharedNameOf).OfType<string>().Distinct()] : [];
 
@@ -80,7 +83,9 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         return definition.Text("name") ?? definition.Child("external").Text("name") ?? (isExternal ? network : null);
     }
 
-    /// <summary>Adds notes on how the shared network differs from the compose networks.</summary>
+    /// <summary>
+    /// Tells the user how the single network that the services share in pryvd differs from the compose networks.
+    /// </summary>
     public void AddNotes(ComposeSection document)
     {
         var known = members.Select(service => (service.Name, Networks: NamesOf(service))).ToList();

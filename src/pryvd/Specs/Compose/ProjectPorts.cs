@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// The ports that a project publishes on the node, and the host names routed to them. All other ports are reachable only by the
-/// parts.
+/// The ports that a compose project publishes on the node, and the host names routed to them. All other ports are reachable only
+/// by the project's own services.
 /// </summary>
 internal sealed class ProjectPorts
 {
@@ -49,9 +49,9 @@ internal sealed class ProjectPorts
     }
 
     /// <summary>
-    /// Filters the mappings of one published port. In pryvd, all protocols of a port share the same bind addresses, which are
-    /// taken from the first protocol. Mappings of other protocols with different addresses are dropped, because they could be
-    /// exposed more widely than intended.
+    /// Filters the compose mappings of one published port. In pryvd, a port uses the same bind addresses for TCP and UDP, and
+    /// these are taken from the first protocol listed. A mapping for another protocol with different addresses is dropped,
+    /// because it could otherwise be exposed more widely than intended.
     /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {
@@ -119,7 +119,7 @@ internal sealed class ProjectPorts
         );
     }
 
-    /// <summary>Returns the name of a routed port.</summary>
+    /// <summary>Returns the name of a service port to which a host name is routed.</summary>
     public string NameOf(Service service, int number) =>
         RoutedPort(service, number, ServicePart.NetworkOf(service, _services) == "node");
 
@@ -149,7 +149,7 @@ internal sealed class ProjectPorts
     private static string ProtocolOf(IEnumerable<ServicePort> same) =>
         same.Select(port => port.Protocol).Distinct().ToList() is [var one] ? one : "both";
 
-    /// <summary>Returns a unique port name. A part's only port is named after the part.</summary>
+    /// <summary>Returns a unique port name. If a service has only one port, the port is named after the service.</summary>
     private string NameFor(Service service, ServicePort port, bool isOneOfSeveral)
     {
         var number = port.Number.ToString(CultureInfo.InvariantCulture);
@@ -208,8 +208,8 @@ internal sealed class ProjectPorts
             }
             else if (Port.IsEphemeral)
             {
-                // Compose publishes this port on any free host port. Mark it as public, because the private network would
-                // otherwise block a port that has no fixed number on the node.
+                // Compose publishes this port on a random free host port, so the port has no fixed number on the node. Mark it as
+                // public, because pryvd's private network would otherwise block such a port.
                 yield return ("public", "true");
             }
         }

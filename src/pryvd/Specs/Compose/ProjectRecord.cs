@@ -26,8 +26,8 @@ public sealed record RecordedFolder(string Name)
     public bool IsFile { get; init; }
 
     /// <summary>
-    /// Whether the local files are ignored because the cluster has its own independent data. This is the case after a running
-    /// compose project was migrated.
+    /// Whether the local files are no longer copied to the cluster, because the cluster has its own data for this folder. This is
+    /// the case after a running compose project was migrated.
     /// </summary>
     public bool IsDetached { get; init; }
 

@@ -14,7 +14,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
     private const string Home = "HOME";
     private const string Volumes = "volumes";
 
-    /// <summary>Infers the variables.</summary>
+    /// <summary>Infers the values that the variables had when the compose project was started.</summary>
     /// <param name="file">Name of the compose file.</param>
     /// <param name="yaml">Text of the compose file, which must be valid.</param>
     /// <param name="running">The settings of each service's running containers, by compose key. Named settings have the form
@@ -72,7 +72,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         open = [.. open.Where(item => !item.IsSame)];
         Solve();
 
-        // For variables that could not be inferred, assume the current value and solve again.
+        // Assume that the variables that could not be inferred still have their current values, and try again to infer the
+        // others.
         known = CurrentValues(open.SelectMany(item => ComposeInterpolator.NamesIn(item.Open)).Concat(same));
         Solve();
         return new RunningVariables(
@@ -120,8 +121,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         text is ['.', ..] ? has == environment.Absolute(text) : has.EndsWith($"_{text}", StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns the value that the variable must have for the text to expand to the observed string. Returns null if no such value
-    /// exists.
+    /// Infers a variable's value by comparing a compose setting that uses the variable with the setting's actual value in the
+    /// running container. Returns null if no value of the variable would produce the actual value.
     /// </summary>
     private static string? SolveVariable(string text, string variable, string actual)
     {
@@ -182,8 +183,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
             yield return (key, interpolator.Unfilled(service.Peek(key)), interpolator.Interpolate(service.Peek(key)));
         }
 
-        // Skip a port entry that consists only of a variable. The variable's value cannot be inferred, because the container
-        // engine reports the port together with the host port that it chose.
+        // Skip a port entry that consists only of a variable. Its value cannot be inferred, because the port that the container
+        // engine reports also includes a host port that the engine chose.
         foreach (
             var port in ((service.Peek("ports") as YamlList)?.Items.OfType<YamlText>() ?? []).Where(port =>
                 !ComposeInterpolator.IsVariable(interpolator.Unfilled(port))
@@ -206,7 +207,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         yield return ("command", CommandLine(command, interpolator.Unfilled), CommandLine(command, interpolator.Interpolate));
     }
 
-    /// <summary>Formats a volume as SOURCE:TARGET, treating ~ as a variable.</summary>
+    /// <summary>Formats a volume as SOURCE:TARGET. A ~ for the user's home directory is treated as a variable.</summary>
     private static string Mount(YamlNode volume, Func<YamlNode?, string> textOf, string home)
     {
         var text = volume is YamlMap map ? $"{textOf(map.Find("source"))}:{textOf(map.Find("target"))}" : textOf(volume);

@@ -17,8 +17,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private const int MinSearchLength = 6;
 
     /// <summary>
-    /// A secret of at least this length is matched anywhere in a text, even inside a word. This applies only if the secret mixes
-    /// letters with other characters.
+    /// A secret of at least this length is replaced wherever it occurs in a text, even inside a word. This applies only if the
+    /// secret mixes letters with other characters.
     /// </summary>
     private const int MinUnambiguousLength = 8;
 
@@ -115,8 +115,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Returns and reserves a cluster variable name for a value that the import cannot read, so the user must set it. If the
-    /// current component version already has a variable for this value, that variable is reused.
+    /// Reserves and returns a cluster variable name for a value that the import cannot read. The user must then set that
+    /// variable. If the current component version already has a variable for this value, that variable is reused.
     /// </summary>
     public string KeyForMissingValue(string name)
     {
@@ -209,10 +209,12 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     public static string Command(params IReadOnlyList<string> files) =>
         $"'pryvd component import {string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file))} --secrets | pryvd var import -'";
 
-    /// <summary>Adds a note on how to set each secret that a text references.</summary>
-    /// <param name="text">Text from a component.</param>
+    /// <summary>For each secret that a text references, tells the user how to set the secret.</summary>
+    /// <param name="text">Text from a component file.</param>
     /// <param name="addNote">Receives the secret's name and the advice.</param>
-    /// <param name="how">The instructions to give; null to use each secret's own command.</param>
+    /// <param name="how">
+    /// The instructions for setting the secrets. If null, the shell command recorded for each secret is shown instead.
+    /// </param>
     public void AddNotes(string text, Action<string, string> addNote, string? how = null)
     {
         foreach (

@@ -11,7 +11,10 @@ internal sealed class Service(YamlText key, ComposeSection section)
 
     public ComposeSection Keys => section;
 
-    /// <summary>The variables as the container sees them, not in component file syntax.</summary>
+    /// <summary>
+    /// The environment variables with the values that the container sees. The values are not yet converted to component file
+    /// syntax.
+    /// </summary>
     public required IReadOnlyList<ServiceVariable> Environment { get; init; }
 
     /// <summary>

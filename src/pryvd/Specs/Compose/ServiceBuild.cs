@@ -2,7 +2,7 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>How to build the image of a service, in the terms of 'docker build'. Paths are relative to the compose file.</summary>
+/// <summary>Describes how to build the image of a service with 'docker build'. Paths are relative to the compose file.</summary>
 /// <param name="Image">The name under which the component refers to the image.</param>
 /// <param name="Context">A folder or a URL.</param>
 /// <param name="Options">The options of 'docker build', except for the platform and the image name.</param>

@@ -4,7 +4,7 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes the component of one service.</summary>
+/// <summary>Writes the component file for one compose service.</summary>
 internal sealed class ServiceComponent(Service service, ServiceGraph others, ProjectInfo project, ComposeEnvironment environment)
 {
     private const string Loopback = "127.0.0.1";
@@ -98,7 +98,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         }
     }
 
-    /// <summary>Adds a note on how to build an image that has no name.</summary>
+    /// <summary>Tells the user how to build the service's image if the compose file gives the image no name.</summary>
     private void NoteBuildCommand()
     {
         var build = service.Keys.Child("build");

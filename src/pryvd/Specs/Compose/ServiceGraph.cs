@@ -88,7 +88,9 @@ internal sealed class ServiceGraph
     /// <summary>Returns the ports that a service declares and those that other services use to reach it.</summary>
     public IReadOnlyList<ServicePort> PortsOf(Service service) => _ports[service];
 
-    /// <summary>Returns the first service that comes before the given service and listens on the port, or null.</summary>
+    /// <summary>
+    /// Returns the first service that listens on the port and is listed before the given service, or null if there is none.
+    /// </summary>
     public string? EarlierServiceOnPort(int port, Service service) =>
         _services
             .TakeWhile(other => other != service)

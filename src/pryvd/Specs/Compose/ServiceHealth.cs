@@ -55,7 +55,7 @@ internal static class ServiceHealth
         health.NoteUnusedKeys("healthcheck.");
     }
 
-    /// <summary>Writes an HTTPS health check for the port, which makes proxies use HTTPS for that port.</summary>
+    /// <summary>Writes an HTTPS health check for the port. Proxies use HTTPS for a port that has such a check.</summary>
     private static void WriteHttps(Service service, HostRoute route, string port, ComponentFileWriter component)
     {
         var address = route.Host.Split('/', 2);

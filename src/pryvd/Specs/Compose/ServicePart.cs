@@ -3,10 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes the part for one service.</summary>
-/// <param name="all">All services that become parts.</param>
+/// <summary>Writes one compose service into a component file, as an entry of the 'parts' section.</summary>
+/// <param name="all">All compose services that are included in the component.</param>
 /// <param name="others">The relationships between the services.</param>
-/// <param name="component">The writer that receives the part.</param>
+/// <param name="component">The writer of the component file to which the service is added.</param>
 internal sealed class ServicePart(
     Service service,
     IReadOnlyList<Service> all,
@@ -17,7 +17,7 @@ internal sealed class ServicePart(
 {
     private readonly ComposeSection _deploy = service.Keys.Child("deploy");
 
-    /// <summary>Writes the part.</summary>
+    /// <summary>Writes the service's entry in the component file's 'parts' section.</summary>
     /// <param name="project">The project name.</param>
     /// <param name="volumes">The service's converted volumes.</param>
     /// <param name="networks">The project's networks.</param>
@@ -69,7 +69,9 @@ internal sealed class ServicePart(
         service.Keys.NoteUnusedKeys();
     }
 
-    /// <summary>Returns the network of a part; empty for the shared network.</summary>
+    /// <summary>
+    /// Returns the network that a service uses, or an empty string for the network that the project's services share.
+    /// </summary>
     public static string NetworkOf(Service service, IReadOnlyList<Service> all)
     {
         var mode = service.Keys.Text("network_mode") ?? "";

@@ -6,7 +6,9 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>A port on which a service listens.</summary>
 /// <param name="Name">The port's name in the component file.</param>
-/// <param name="Number">The port that the program listens on, which in pryvd is a port of the node.</param>
+/// <param name="Number">
+/// The port that the service listens on. In pryvd, the service listens on this port directly on the node.
+/// </param>
 /// <param name="Published">The host port in compose; null if only other services can reach the port.</param>
 /// <param name="Address">The address on which the port is published; empty for all.</param>
 internal sealed record ServicePort(string Name, int Number, int? Published, string Address, SourcePosition At)
@@ -47,7 +49,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
                 .Take(SpecLimits.Ports + 1),
         ];
 
-    /// <summary>Creates a port that is not declared, but that other services use.</summary>
+    /// <summary>Creates a port that the service does not declare, but that other services connect to.</summary>
     public static ServicePort Inferred(int number, SourcePosition at) => new(NameOf(number), number, null, "", at);
 
     private static IEnumerable<ServicePort> ParseLongSyntax(ComposeSection port, YamlMap map)

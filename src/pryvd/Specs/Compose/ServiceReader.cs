@@ -3,7 +3,7 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Reads the settings of a service that other services need to know.</summary>
+/// <summary>Reads those settings of a compose service that are needed to convert the other services.</summary>
 internal static class ServiceReader
 {
     private const string Started = "service_started";

@@ -26,7 +26,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
             return new ServiceRoutes([]);
         }
 
-        // Without a port in the labels, Traefik takes the lowest port that the container exposes.
+        // If the labels specify no port, Traefik uses the lowest port that the container exposes.
         var lowest = ports.Where(port => port.IsTcp).Min(port => (int?)port.Number);
         var routes = TraefikRoutes
             .Read(service, service.Labels(), project)
@@ -107,7 +107,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
         return names.Select(name => name.ToLowerInvariant() + path);
     }
 
-    /// <summary>Returns the note for a service that gets no route.</summary>
+    /// <summary>Returns the message that tells the user why no route was created for a service.</summary>
     /// <param name="reason">Describes the restricted traffic that the service received in compose.</param>
     public static string NoRouteAdvice(string reason) =>
         $"the service received {reason} in compose, but a route would admit all clients. Therefore no route was "

@@ -96,7 +96,10 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             )
             .OfType<ServiceVariable>();
 
-    /// <summary>Creates a variable whose value comes from outside the compose file, and adds notes for its secrets.</summary>
+    /// <summary>
+    /// Creates a variable whose value comes from outside the compose file. If the value contains secrets, the user is told how to
+    /// set them.
+    /// </summary>
     private static ServiceVariable? CreateExternal(
         ComposeSection service,
         ComposeInterpolator interpolator,

@@ -32,7 +32,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
     /// <summary>The subfolder of the volume that is mounted; empty for the whole volume.</summary>
     public string Subpath { get; init; } = "";
 
-    /// <summary>The network share that the engine mounts, in fstab syntax; empty for none.</summary>
+    /// <summary>The network share that the container engine mounts, in fstab syntax; empty for none.</summary>
     public string Share { get; init; } = "";
 
     /// <summary>Whether the volume and its data exist independently of the project.</summary>

@@ -166,7 +166,9 @@ internal static partial class TraefikRoutes
     private static List<string> HostsOf(string rule) =>
         [.. Hosts().Matches(rule).SelectMany(hosts => Quoted().Matches(hosts.Value)).Select(name => name.Groups[1].Value)];
 
-    /// <summary>Returns the paths to which a rule is limited, or a single empty path if it matches all paths.</summary>
+    /// <summary>
+    /// Returns the URL paths to which a Traefik rule is limited, or a single empty path if the rule matches all paths.
+    /// </summary>
     private static IEnumerable<string> PathsOf(string rule) =>
         Paths().Match(rule) is { Success: true } match
             ? match.Groups["path"].Captures.Select(path => path.Value.TrimEnd('/'))

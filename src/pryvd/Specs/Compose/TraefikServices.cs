@@ -16,7 +16,7 @@ internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
             StringComparer.OrdinalIgnoreCase
         );
 
-    /// <summary>Finds the port of a router as Traefik does.</summary>
+    /// <summary>Finds the port to which a Traefik router forwards requests, using the same rules as Traefik.</summary>
     /// <param name="name">The router's 'service' label, or null if it has none.</param>
     public TraefikBackend Find(string? name)
     {

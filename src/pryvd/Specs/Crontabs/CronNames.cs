@@ -5,17 +5,17 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Specs.Crontabs;
 
 /// <summary>
-/// Generates unique component names for crontab entries. For a crontab installed by a package, the names start with the crontab's
-/// file name, because two crontabs may run the same program. A suffix keeps these names distinct from the name of the package's
-/// service.
+/// Generates unique component names for crontab entries. If a package installed the crontab, the names start with the crontab's
+/// file name, because two crontabs may run the same program. These names also get a suffix, so that they differ from the name of
+/// the package's own service.
 /// </summary>
 /// <param name="file">The crontab's file name; empty for a user crontab and for /etc/crontab.</param>
-/// <param name="fallback">The name for a line in which no program is recognized.</param>
+/// <param name="fallback">The component name to use if no program name can be found in a crontab line.</param>
 internal sealed partial class CronNames(string file, string fallback)
 {
     private const int MaxLength = 50;
 
-    // Commands that only start another program, or decide whether it starts.
+    // Wrapper commands, which only start another program or decide whether that program starts.
     private static readonly HashSet<string> Wrappers = new(StringComparer.Ordinal)
     {
         "sh",

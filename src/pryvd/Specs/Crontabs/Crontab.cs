@@ -33,7 +33,7 @@ public static partial class Crontab
     public static bool IsBlank(string text) => CrontabParser.FirstStatement(text) is null;
 
     /// <summary>Imports a crontab.</summary>
-    /// <param name="file">The file path, used in notes.</param>
+    /// <param name="file">The file path, used in messages to the user.</param>
     /// <param name="text">A user crontab, or a system crontab in which each line names a user.</param>
     /// <param name="environment">Provides the machine's users and time zone.</param>
     public static ImportedComponents Import(string file, string text, ComposeEnvironment environment)

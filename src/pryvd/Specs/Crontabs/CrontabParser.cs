@@ -66,7 +66,7 @@ internal static partial class CrontabParser
     [GeneratedRegex(@"^(?<name>[A-Za-z_]\w*|""[^""=]+""|'[^'=]+')\s*=\s*(?<value>.*)\z", RegexOptions.CultureInvariant)]
     private static partial Regex Variable();
 
-    // Minutes are numbers; months and weekdays may be names.
+    // Matches a crontab entry. The minute field must be numeric, while months and weekdays may be names.
     [GeneratedRegex(
         @"^(?<times>@[a-z_]+|[\d*][\d*/,~-]*(?:\s+[\d*?L][\w*/,~#-]*){2}(?:\s+[\dA-Za-z*][\w*/,~#-]*){2})\s+(?<command>\S.*)\z",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase

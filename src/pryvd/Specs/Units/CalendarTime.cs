@@ -23,7 +23,10 @@ internal static partial class CalendarTime
 
     private static readonly string[] Days = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
-    /// <summary>Converts an expression. Returns null if cron cannot express it. The zone is empty if the text has none.</summary>
+    /// <summary>
+    /// Converts a systemd calendar expression to a cron schedule and a time zone. The zone is empty if the expression has none.
+    /// Returns null if cron cannot express the schedule.
+    /// </summary>
     /// <param name="text">For example <c>Mon..Fri *-*-* 03:00 Europe/Paris</c>.</param>
     public static (string At, string Zone)? Read(string text)
     {

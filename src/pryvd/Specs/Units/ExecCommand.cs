@@ -49,7 +49,8 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
     }
 
     /// <summary>
-    /// Returns the arguments for a component's command. Variables embedded in an argument are left for the cluster to substitute.
+    /// Returns the arguments for a component's command. A variable inside a longer argument is not expanded here; pryvd
+    /// substitutes it later.
     /// </summary>
     public IReadOnlyList<string> ToArguments(UnitVariables variables) =>
         HasVariables ? [Arguments[0], .. Arguments.Skip(1).SelectMany(argument => Expand(argument, variables))] : Arguments;
@@ -66,7 +67,10 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
     /// <summary>Returns the command as one line of a shell script. The script is expected to exit when a command fails.</summary>
     public string ToScriptStep(UnitVariables variables) => ToShell(variables) + (MayFail ? " || :" : "");
 
-    /// <summary>Expands an argument. A standalone variable is split into zero or more arguments.</summary>
+    /// <summary>
+    /// Expands the variables in an argument. If the whole argument is one variable, its value is split into zero or more
+    /// arguments.
+    /// </summary>
     private static IEnumerable<string> Expand(string argument, UnitVariables variables) =>
         IsStandaloneVariable(argument)
             ? variables.ExpandToArguments(argument[1..])

@@ -13,7 +13,7 @@ internal static class LocalNodeConstraint
     private const string Settings = "/etc/pryvd/pryvd.yaml";
 
     /// <summary>Writes the constraint.</summary>
-    /// <param name="addNote">Receives a note if the machine's name is unknown.</param>
+    /// <param name="addNote">Receives a message for the user if the machine's name is unknown.</param>
     public static void Write(ComponentFileWriter component, ComposeEnvironment environment, Action<string> addNote)
     {
         if (NodeName(environment) is { Length: > 0 } name)

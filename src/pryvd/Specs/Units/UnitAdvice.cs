@@ -4,7 +4,7 @@ namespace Pryvd.Specs.Units;
 internal static class UnitAdvice
 {
     /// <summary>
-    /// The advice for each setting name. An asterisk matches the rest of a name, and the first matching row is used.
+    /// The advice for each setting name. A trailing asterisk in a name is a wildcard, and the first matching row is used.
     /// </summary>
     private static readonly (string Keys, string? Advice)[] Table =
     [

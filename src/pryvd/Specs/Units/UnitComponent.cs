@@ -219,8 +219,8 @@ internal sealed partial class UnitComponent(
     }
 
     /// <summary>
-    /// Adds a note about the services that the unit requires. Basic system services are skipped, because they are up before pryvd
-    /// starts.
+    /// Tells the user which services the systemd unit requires. Basic system services are skipped, because they are running
+    /// before pryvd starts.
     /// </summary>
     private void NoteDependencies()
     {

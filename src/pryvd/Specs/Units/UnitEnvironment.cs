@@ -7,7 +7,7 @@ namespace Pryvd.Specs.Units;
 /// Reads the environment variables of a systemd unit. Environment files override the variables set in the unit. Secrets from
 /// those files are not written to the component file.
 /// </summary>
-/// <param name="file">The imported file, used in notes.</param>
+/// <param name="file">The name of the imported file, used in messages to the user.</param>
 /// <param name="secrets">Collects the secrets that are found.</param>
 /// <param name="environment">Provides the files.</param>
 internal sealed class UnitEnvironment(string file, SecretExtractor secrets, ComposeEnvironment environment)

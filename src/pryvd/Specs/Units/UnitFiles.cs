@@ -12,7 +12,10 @@ public static class UnitFiles
     public static bool IsUnit(string text) => UnitParser.IsUnit(text);
 
     /// <summary>Finds the file that defines a unit when the given path is not a file. Returns null if there is none.</summary>
-    /// <param name="path">The name of an installed unit, or the path of a template instance next to its template.</param>
+    /// <param name="path">
+    /// The name of an installed systemd unit, or a path such as app@blue.service in the folder that holds the template
+    /// app@.service.
+    /// </param>
     /// <param name="isFile">Tests whether a file exists.</param>
     public static string? Find(string path, Func<string, bool> isFile)
     {
@@ -27,7 +30,7 @@ public static class UnitFiles
     }
 
     /// <summary>Imports a unit file.</summary>
-    /// <param name="file">The file path, used in notes and names.</param>
+    /// <param name="file">The file path, used in messages to the user and to derive names.</param>
     /// <param name="text">The file content. It may contain several units, as <c>systemctl cat</c> prints them.</param>
     /// <param name="composeEnvironment">Provides neighbouring files and information about the machine.</param>
     public static ImportedComponents Import(string file, string text, ComposeEnvironment composeEnvironment)
@@ -79,7 +82,8 @@ public static class UnitFiles
                 )
             );
 
-        // Returns the file to name in a unit's notes. If the input contains several services, this is the service's own file.
+        // Returns the file name to show in messages about a unit. If the input contains several services, each service's own file
+        // is named.
         string FileOf(string unit) =>
             units.Keys.Count(other => other.EndsWith(Service, Ordinal)) > 1 ? Paths.Sibling(units[unit][0].File, unit) : file;
     }

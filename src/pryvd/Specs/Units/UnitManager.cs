@@ -14,7 +14,8 @@ internal sealed class UnitManager(Account? owner, Accounts accounts)
     /// <summary>Determines the systemd manager from the location of the unit file.</summary>
     /// <param name="path">Absolute path of the unit file, as far as it is known.</param>
     /// <param name="environment">
-    /// Identifies the user who runs the import. A user unit outside any home directory is assumed to belong to that user.
+    /// Identifies the user who runs the import. If a systemd user unit is not in any home directory, it is assumed to belong to
+    /// that user.
     /// </param>
     public static UnitManager ForPath(string path, Accounts accounts, ComposeEnvironment environment) =>
         new(

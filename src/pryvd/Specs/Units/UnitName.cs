@@ -107,8 +107,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         };
 
     /// <summary>
-    /// Returns the text for a host name specifier. If the host name equals the node name, the node name variable is used, so that
-    /// the value stays correct on other nodes.
+    /// Returns the replacement for a systemd host name specifier. If the host name equals the node name, the result is a variable
+    /// that holds the node name. The value then stays correct on other nodes.
     /// </summary>
     private string HostName(string name) =>
         name.Length == 0 || name == LocalNodeConstraint.NodeName(environment)

@@ -29,8 +29,8 @@ internal static partial class UnitParser
             {
                 source = path.Groups[1].Value;
 
-                // For an instance of a template unit, the text contains the template file followed by its drop-in files. All of
-                // these belong to the instance.
+                // For an instance of a systemd template unit, 'systemctl cat' prints the template file followed by its drop-in
+                // files. Assign the settings from all these files to the instance.
                 var isOfInstance =
                     UnitFolders.TemplateOf(unit) == NameOf(source)
                     && (settings.Count == fileStart || source.EndsWith(".conf", Ordinal));
@@ -67,7 +67,7 @@ internal static partial class UnitParser
         var joined = new StringBuilder(lines[at]);
         while (EndsWithBackslash(joined))
         {
-            // A continuation does not extend into the next file.
+            // A line that ends with a backslash is not continued into the next file of the 'systemctl cat' output.
             var hasMore = at + 1 < lines.Count && !PathComment().IsMatch(lines[at + 1].TrimEnd());
             at += hasMore ? 1 : 0;
             if (!hasMore || !IsComment(lines[at]))

@@ -7,7 +7,9 @@ namespace Pryvd.Specs.Units;
 
 /// <summary>Copies the systemd settings that have no pryvd equivalent to the component's 'unit' section.</summary>
 /// <param name="isJob">Whether the unit runs to completion.</param>
-/// <param name="group">The user's primary group, which is the default and is omitted.</param>
+/// <param name="group">
+/// The primary group of the unit's user. A group setting with this value is omitted, because it is the default.
+/// </param>
 internal sealed partial class UnitPassthrough(
     UnitSettings unit,
     UnitManager manager,
@@ -20,8 +22,8 @@ internal sealed partial class UnitPassthrough(
     private const string ExecStartPre = "ExecStartPre";
 
     /// <summary>
-    /// Settings that are omitted for a unit that runs to completion. They are either handled by the generated script or have no
-    /// effect.
+    /// The systemd settings that are not copied for a unit that runs to completion. For such a unit, each setting is either
+    /// handled by the generated script or has no effect.
     /// </summary>
     private static readonly HashSet<string> ServiceOnlySettings =
     [

@@ -21,7 +21,8 @@ internal static class UnitSections
         "StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument".Split(' ');
 
     /// <summary>
-    /// Removes the settings that systemd ignores. Adds a note for each removed setting, unless it is in an extension section.
+    /// Removes the settings that systemd ignores. The user is told about each removed setting, unless it is in an extension
+    /// section.
     /// </summary>
     /// <param name="own">The section of the unit's type: Service or Timer.</param>
     public static List<UnitSetting> Effective(IEnumerable<UnitSetting> settings, string own, ImportNotes notes)

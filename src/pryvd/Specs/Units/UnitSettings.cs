@@ -11,7 +11,10 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
 
     public UnitName Name => name;
 
-    /// <summary>Marks a key as used and returns all of its values, unexpanded. An empty value clears the earlier ones.</summary>
+    /// <summary>
+    /// Marks a key as imported and returns all of its values, without expanding them. As in systemd, an empty value discards the
+    /// values before it.
+    /// </summary>
     public IReadOnlyList<UnitSetting> Take(string key) => Take([key]);
 
     /// <summary>Marks several synonymous keys as used and returns all of their values.</summary>
@@ -53,9 +56,12 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     public void NoteUnclosedQuote(UnitSetting setting) =>
         AddNote(setting, "has an unclosed quote; systemd ignores the rest of the line, and so does the import");
 
-    /// <summary>Reads a quantity. An invalid one is skipped with a note, and <c>infinity</c> yields null.</summary>
+    /// <summary>
+    /// Reads a quantity, such as a size or duration. An invalid value is skipped and reported to the user. Returns null for
+    /// <c>infinity</c>.
+    /// </summary>
     /// <param name="read">Converts the text; returns null if it is invalid.</param>
-    /// <param name="keys">Synonymous keys.</param>
+    /// <param name="keys">Alternative names of the same setting.</param>
     public string? Amount(Func<string, string?> read, params string[] keys)
     {
         if (Text(keys) is not { } text || text == "infinity")
@@ -80,19 +86,21 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
         }
     }
 
-    /// <summary>Adds a note about a whole section, at its first line.</summary>
+    /// <summary>
+    /// Adds a message for the user about a whole section of the unit file. The message refers to the section's first line.
+    /// </summary>
     public void NoteSection(string section, string advice) =>
         AddNote(all.First(setting => setting.Section == section) with { Key = section }, advice);
 
     public void AddNote(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
 
     /// <summary>
-    /// Marks imported keys as unused again. The user is then shown their advice, which explains how pryvd's behaviour differs
-    /// from systemd's.
+    /// Marks keys as unused even though they were imported, so that the user is shown the advice for these keys. The advice
+    /// explains how pryvd's behaviour differs from systemd's.
     /// </summary>
     public void MarkForAdvice(params string[] keys) => _taken.ExceptWith(keys);
 
-    /// <summary>Adds notes for all unused keys. Keys with the same advice share one note.</summary>
+    /// <summary>Tells the user about each key that the import did not use. Keys with the same advice share one message.</summary>
     public void NoteUnusedKeys()
     {
         var unused = all.Where(setting => !_taken.Contains(setting.Key) && setting.Value.Length > 0)

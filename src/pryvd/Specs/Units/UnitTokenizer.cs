@@ -28,7 +28,10 @@ internal sealed class UnitTokenizer
 
     private UnitTokenizer(string text, bool isValue) => (_text, _isValue) = (text, isValue);
 
-    /// <summary>Returns the words before the first unclosed quote, where systemd stops parsing.</summary>
+    /// <summary>
+    /// Splits a setting's value into words. Like systemd, this stops at the first unclosed quote and returns only the words
+    /// before it.
+    /// </summary>
     public static (IReadOnlyList<string> Words, bool IsComplete) Split(string text)
     {
         var (commands, isComplete) = new UnitTokenizer(text, isValue: false).Read(hasSeparators: false);

@@ -35,6 +35,6 @@ internal sealed class UnitUser
     /// <summary>Whether systemd allocates a temporary user while the unit runs (DynamicUser).</summary>
     public bool IsDynamic { get; }
 
-    /// <summary>Whether the user depends on the instance name, as in <c>User=%i</c>.</summary>
+    /// <summary>Whether the user name depends on the instance name of a systemd template unit, as in <c>User=%i</c>.</summary>
     public bool NeedsInstance { get; }
 }

@@ -39,8 +39,8 @@ internal sealed class YamlParser(string text) : IParser
             return true;
         }
 
-        // Return false only once at the end of the input. Reading again means that the caller expected more content, which is an
-        // error.
+        // At the end of the input, return false the first time and throw after that. A second read means that the caller expected
+        // more content, so the text ends too early.
         _isAtEnd = _isAtEnd ? throw new YamlException(at, at, "the text ends too early") : true;
         return false;
     }
@@ -111,8 +111,8 @@ internal sealed class YamlParser(string text) : IParser
     /// lines.
     /// </summary>
     /// <param name="isTab">
-    /// Whether the cause is known to be a tab. The parser then reports the start of the enclosing map instead of the tab's line,
-    /// so all later lines are searched too.
+    /// Whether the error is known to be caused by a tab. For a tab, the parser reports the start of the enclosing map instead of
+    /// the tab's line. All later lines are therefore searched too.
     /// </param>
     private YamlException? FindWhitespaceError(Mark fault, bool isTab)
     {

@@ -38,7 +38,9 @@ internal sealed class YamlTreeReader
     /// <summary>Returns the non-empty documents, or the first error.</summary>
     /// <param name="file">The file name, used in the error.</param>
     /// <param name="hasAliases">Whether to support aliases, merge keys and tags, as in compose files.</param>
-    /// <param name="source">The file name to record in value positions, if this file is referenced by another one.</param>
+    /// <param name="source">
+    /// The file name to record in the source position of each value. Used if this file is referenced by another file.
+    /// </param>
     public static (IReadOnlyList<YamlNode> Documents, SpecFault? Fault) Read(
         string file,
         string text,

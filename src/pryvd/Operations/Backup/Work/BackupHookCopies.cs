@@ -9,8 +9,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Manages the data dumps that components write with their <c>backup</c> hook, because the files of a running database cannot be
-/// copied safely. A dump is written next to the instance's data folder, and becomes the data folder when it is restored.
+/// Manages the data dumps that components write with their <c>backup</c> hook. A dump is needed because the files of a running
+/// database cannot be copied safely. The dump is written next to the instance's data folder. When the backup is restored, the
+/// dump becomes the data folder.
 /// </summary>
 internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriver driver)
 {

@@ -32,7 +32,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
 
     /// <summary>Creates a request to back up paths.</summary>
     /// <param name="subject">The name of the backed-up item, as shown by <c>backup list</c>.</param>
-    /// <param name="generation">The instance's generation.</param>
+    /// <param name="generation">The generation (fencing token) of the instance's assignment.</param>
     /// <param name="paths">Paths relative to the working directory of the process.</param>
     public BackupTaskSpec CreateSaveRequest(string subject, long generation, params string[] paths) =>
         new()

@@ -9,9 +9,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs this node's backup tasks. Restic runs in a child process of the guard, so a backup continues when the daemon restarts.
-/// The child process also freezes the component's writes during the backup. If the child process is killed, this class resumes
-/// the writes.
+/// Runs this node's backup tasks. Restic runs in a child of pryvd's supervisor (the guard process), so a backup continues when
+/// the daemon restarts. That child process also freezes the component's writes during the backup. If the child process is killed,
+/// this class resumes the writes.
 /// </summary>
 /// <param name="runner">Runs the processes that access the repository.</param>
 internal sealed class BackupWork(AgentContext context, BackupProcessRunner runner)

@@ -10,11 +10,13 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The hooks that the backup process runs before and after backing up an instance, to freeze writes or to dump the data. The
-/// backup process runs the hooks without the daemon, so writes resume even if the daemon is down. The daemon passes this record
-/// to the process in an environment variable, because hooks may contain secrets.
+/// The hooks that run before and after an instance is backed up, to freeze its writes or to dump its data. The backup process
+/// runs the hooks without the daemon's help, so writes resume even if the daemon is down. The daemon passes this record to the
+/// backup process in an environment variable, because hooks may contain secrets.
 /// </summary>
-/// <param name="Data">The daemon's data folder, which identifies the guard that runs the hooks.</param>
+/// <param name="Data">
+/// The daemon's data folder. It is used to locate the supervisor (the guard process) that runs the hooks.
+/// </param>
 /// <param name="Before">The hook that must succeed before anything is saved, or null.</param>
 internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook? Before)
 {
@@ -27,8 +29,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     public ReadyHook? After { get; init; }
 
     /// <summary>
-    /// Path of the marker file that records frozen writes, or null if writes are not frozen. If resuming the writes fails, the
-    /// file remains and the daemon retries.
+    /// Path of the file which records that the instance's writes are frozen, or null if writes are not frozen. If resuming the
+    /// writes fails, the file remains and the daemon retries.
     /// </summary>
     public string? Note { get; init; }
 
@@ -65,9 +67,14 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         return string.IsNullOrEmpty(json) ? null : JsonSerializer.Deserialize(json, HookJsonContext.Default.SaveHooks);
     }
 
-    /// <summary>Runs <paramref name="save"/> between the two hooks. Writes resume even after cancellation.</summary>
+    /// <summary>
+    /// Runs <paramref name="save"/> between the 'before' and 'after' hooks. Frozen writes are resumed even if the operation is
+    /// cancelled.
+    /// </summary>
     /// <param name="driver">Runs the hooks. If null, this process runs them itself.</param>
-    /// <exception cref="ResticException">The first hook failed, or writes were frozen for too long.</exception>
+    /// <exception cref="ResticException">
+    /// The hook that runs before the backup failed, or writes were frozen for too long.
+    /// </exception>
     public async Task<string> DuringAsync(IDriver? driver, Func<CancellationToken, Task<string>> save, CancellationToken cancel)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -195,7 +202,7 @@ internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackup
         hooks.HoldAsync(driver, work, cancel);
 }
 
-/// <summary>A prepared hook in serializable form.</summary>
+/// <summary>A hook command that is ready to run, in serializable form.</summary>
 /// <param name="Run">Identifies the running container in which the hook is executed, or null if the hook runs on the
 /// host.</param>
 internal sealed record ReadyHook(

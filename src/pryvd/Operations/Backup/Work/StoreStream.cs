@@ -11,8 +11,8 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class StoreStream
 {
-    // The script that confines the SFTP server. It runs in its own mount namespace, so that nothing stays mounted. It changes
-    // into the backup folder first, because that folder may be below /mnt.
+    // The script that restricts the SFTP server's view of the file system. It runs in its own mount namespace, so that its mounts
+    // disappear when it exits. It changes into the backup folder first, because that folder may be below /mnt.
     private const string Jail = $"""
         cd "$1"
         mount -t tmpfs -o mode=755,size=1m pryvd /mnt

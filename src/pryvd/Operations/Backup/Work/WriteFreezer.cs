@@ -88,7 +88,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         return null;
     }
 
-    /// <summary>Thaws all frozen instances that no job is working on.</summary>
+    /// <summary>Resumes (thaws) the frozen writes of all instances that no job is working on.</summary>
     /// <param name="busy">Instances that a job is working on. The job thaws them itself.</param>
     /// <returns>Warnings for the operator.</returns>
     public async Task<IReadOnlyList<string>> ThawAbandonedAsync(
@@ -138,8 +138,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     }
 
     /// <summary>
-    /// Returns true if a move or failover is waiting for the instance to become healthy on this node. Frozen data may fail the
-    /// health checks, so the 'thaw' hook must run before that job ends.
+    /// Returns true if a move or failover job is waiting for the instance to become healthy on this node. An instance with frozen
+    /// writes may fail its health checks, so the 'thaw' hook must run without waiting for that job to end.
     /// </summary>
     private static bool HasArrived(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.Find(instance) is { } assignment
@@ -149,7 +149,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     private bool IsDue(InstanceId instance) =>
         !_failedAt.TryGetValue(instance, out var failed) || Stopwatch.GetElapsedTime(failed) > FailureBackoff;
 
-    /// <summary>Returns true if the instance defines the hook and the hook's part or process is running.</summary>
+    /// <summary>Returns true if the instance defines the hook and the process that the hook belongs to is running.</summary>
     private async Task<bool> CanRunHookAsync(Assignment assignment, string hook, CancellationToken cancel) =>
         assignment.Spec.Hooks.ContainsKey(hook)
         && (await driver.ListAsync(cancel)).Any(run =>

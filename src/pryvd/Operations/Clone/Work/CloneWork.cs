@@ -10,8 +10,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The node tasks that are specific to cloning a component and to testing an update on a clone. Fetching and installing the data
-/// uses the same tasks as a restore.
+/// The tasks that a node runs to clone a component or to test an update on a clone. Fetching and installing the data is not
+/// included, because it uses the same tasks as a restore.
 /// </summary>
 internal sealed class CloneWork(AgentContext context)
 {
@@ -20,8 +20,8 @@ internal sealed class CloneWork(AgentContext context)
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromHours(12);
 
     /// <summary>
-    /// Arguments for 'find' that select the files tied to the original's running processes: sockets, hard-linked named pipes, PID
-    /// files and lock files.
+    /// Arguments for 'find' that select the files that belong to the original instance's running processes: sockets, hard-linked
+    /// named pipes, PID files and lock files.
     /// </summary>
     private static readonly string[] RuntimeFiles = (
         "( -type s -o -type p -links +1 "
@@ -31,8 +31,8 @@ internal sealed class CloneWork(AgentContext context)
     public IEnumerable<WorkKind> Kinds => [new(JobWork.Snapshot, SnapshotAsync), new(JobWork.CopyOutput, CopyOutputAsync)];
 
     /// <summary>
-    /// Deletes the sockets, pipes and PID files through which a clone could reach the running original. A program that finds the
-    /// id of a running process in its PID file may refuse to start, or even stop that process.
+    /// Deletes the sockets, pipes and PID files through which a cloned instance could reach the running original instance. A
+    /// program that finds the id of a running process in its PID file may refuse to start, or even stop that process.
     /// </summary>
     public Task RemoveRuntimeFilesAsync(string folder, CancellationToken cancel) =>
         RunAsync(["/usr/bin/find", folder, "-xdev", .. RuntimeFiles, "-delete"], cancel);

@@ -9,13 +9,13 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Takes a point-in-time copy of a running instance's data folder. The guard runs this code in a separate process, because the
-/// daemon is not allowed to set all file permission bits.
+/// Takes a point-in-time copy of a running instance's data folder. This code runs in a separate process under pryvd's supervisor
+/// (the guard process), because the daemon is not allowed to set all file permission bits.
 /// </summary>
 /// <param name="pauseLimit">How long the instance may be paused while the last changes are copied.</param>
 internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit)
 {
-    /// <summary>The hidden command that runs this class.</summary>
+    /// <summary>The hidden CLI subcommand that takes the snapshot.</summary>
     public const string Verb = "snapshot-home";
 
     private const int MaxAttempts = 3;
@@ -34,8 +34,8 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
 
         DurableFile.CreateFolder(folder);
 
-        // Passing the Unix epoch disables hard links, because only files older than that date are linked. A clone must not share
-        // any file with its original.
+        // Only files older than the given date are hard-linked, so passing the Unix epoch disables hard links. A clone must not
+        // share any file with the original instance.
         var tree = new TreeCopy(paths.Home(instance), folder, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch);
         await using var driver = new GuardDriver(paths.Data);
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
@@ -50,7 +50,8 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
             }
             catch (DriverException) when (attempt < MaxAttempts)
             {
-                // The pause limit can also pass before all processes have stopped, for example while one waits for the disk.
+                // Try again. The time limit for the pause can expire before all processes have been paused, for example if one is
+                // waiting for the disk.
             }
         }
 

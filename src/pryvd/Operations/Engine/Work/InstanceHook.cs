@@ -17,7 +17,8 @@ internal sealed class InstanceHook(AgentContext context)
             ?? throw new WorkException($"{instance} is no longer on this node");
         if (request.Work.Command == HookNames.Freeze)
         {
-            // Record the freeze on disk, so that this node can thaw the instance even if the job ends while the node is down.
+            // Record on disk that the instance's writes are frozen, so that this node can resume them even if the job ends while
+            // the node is down.
             new PendingThaws(context.Self.Paths).Write(assignment.Instance);
         }
 

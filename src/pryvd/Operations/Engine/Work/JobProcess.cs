@@ -10,8 +10,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs processes for jobs. The processes are started through the driver, so they keep running when the daemon is restarted or
-/// upgraded.
+/// Runs processes for jobs. The processes are started by the same supervisor as instances, so they keep running when the daemon
+/// is restarted or upgraded.
 /// </summary>
 /// <param name="node">The name of this node.</param>
 internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths paths, string node)
@@ -20,7 +20,9 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     private static readonly LogPolicy Logs = new(8 << 20, 2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long to keep retrying when the guard does not respond or cannot start the process.</summary>
+    /// <summary>
+    /// How long to keep retrying when pryvd's supervisor (the guard process) does not respond or cannot start the job's process.
+    /// </summary>
     private static readonly TimeSpan GuardTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>
@@ -83,11 +85,11 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
         }
     }
 
-    /// <summary>Tells the driver to discard its records of exited processes whose results are already stored.</summary>
+    /// <summary>Tells the process driver to discard its records of exited processes whose results are already stored.</summary>
     public async Task ForgetAsync(CancellationToken cancel) => await ForgetAsync(await driver.ListAsync(cancel), cancel);
 
     /// <summary>Describes the exit of a successful process.</summary>
-    /// <exception cref="WorkException">The process failed or was lost.</exception>
+    /// <exception cref="WorkException">The process failed, or its exit status is unknown.</exception>
     public static string DescribeOrThrow(RunEnd end)
     {
         if (end.Cause == RunEndCause.Lost)

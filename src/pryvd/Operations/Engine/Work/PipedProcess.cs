@@ -8,21 +8,21 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>The result of a piped process.</summary>
 /// <param name="ExitCode">Null if the process was killed.</param>
-/// <param name="StderrTail">The end of its standard error, on one line.</param>
+/// <param name="StderrTail">The last part of the process's standard error, joined into one line.</param>
 internal sealed record PipedProcessExit(int? ExitCode, string StderrTail);
 
 /// <summary>
-/// A process that is run like an instance, but with its standard streams piped to this daemon. It is killed if the other end of
-/// the pipes fails.
+/// A process that is started like an instance, but with its standard streams piped to this daemon. The process is killed if the
+/// code that reads or writes the pipes fails.
 /// </summary>
-/// <param name="driver">Null to run it as a child of this process.</param>
+/// <param name="driver">Starts the process. If null, the process runs as a direct child of this daemon.</param>
 internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
 {
     private const int MaxStderrTailLength = 300;
 
     /// <summary>
-    /// Maximum length of buffered standard error. The buffer must be able to hold the whole value of a variable, or a secret in
-    /// the output could not be redacted completely.
+    /// Maximum length of buffered standard error. The buffer must be large enough for the whole value of a secret variable.
+    /// Otherwise a secret in the output could not be redacted completely.
     /// </summary>
     private const int MaxBufferedLength = 8_192;
 
@@ -31,7 +31,7 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
     /// <param name="feed">Writes the standard input. The input is closed when the function returns.</param>
     /// <param name="drain">Reads the standard output to the end.</param>
     /// <param name="cancel">Kills the process and all its children.</param>
-    /// <exception cref="DriverException">The process could not be started, or was lost.</exception>
+    /// <exception cref="DriverException">The process could not be started, or its exit status is unknown.</exception>
     public async Task<PipedProcessExit> RunAsync(
         Func<Stream, CancellationToken, Task> feed,
         Func<Stream, CancellationToken, Task> drain,

@@ -6,12 +6,14 @@ using Job = Pryvd.Model.Jobs.Job;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// A kind of stream that another node may open on this node. This node, not the caller, builds the command that serves the
-/// stream.
+/// A kind of RPC stream that another node may open to exchange data with a command on this node. This node, not the caller,
+/// decides which command to run.
 /// </summary>
 /// <param name="Name">The name by which callers request the stream.</param>
-/// <param name="BuildCommand">Builds the command for a caller and job, or rejects the request with an
-/// <see cref="Grpc.Core.RpcException"/>.</param>
+/// <param name="BuildCommand">
+/// Builds the command that handles the stream for a given caller and job, or rejects the request with an
+/// <see cref="Grpc.Core.RpcException"/>.
+/// </param>
 internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationToken, Task<BoundedCommand>> BuildCommand)
 {
     /// <summary>
@@ -39,7 +41,9 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
 }
 
 /// <summary>A stream request from another node, with the matching job from this node's cluster state.</summary>
-/// <param name="Job">An open job, or an empty placeholder if the stream kind needs no job.</param>
+/// <param name="Job">
+/// The unfinished job for which the stream is requested, or an empty placeholder if this kind of stream needs no job.
+/// </param>
 /// <param name="Caller">The calling node, identified by its certificate.</param>
 /// <param name="Context">The context of this node's agent.</param>
 /// <param name="Opening">The caller's opening message.</param>

@@ -11,8 +11,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Serves streams that connect other nodes to processes on this node. Requests are authorized against the open jobs in the local
-/// cluster state.
+/// Handles RPC streams that connect other nodes to processes on this node. Requests are authorized by checking them against the
+/// unfinished jobs in this node's copy of the cluster state.
 /// </summary>
 /// <param name="buildCommand">Returns the command and driver for a node's request, or rejects the request with an
 /// <see cref="RpcException"/>.</param>
@@ -37,7 +37,9 @@ internal sealed class StreamServer(
 
     private readonly StreamSlots _slots = new();
 
-    /// <summary>The server for a node without an agent.</summary>
+    /// <summary>
+    /// A server that rejects every stream request. Used on a node without an agent, which is the subsystem that runs instances.
+    /// </summary>
     public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node does not run instances."));
 
     /// <summary>Creates a server for the kinds in <see cref="StreamKind.All"/>.</summary>
@@ -59,7 +61,8 @@ internal sealed class StreamServer(
 
         if (opening.What == ExecChunks.Name && agent is { Context.Session: { } session })
         {
-            // Reject commands from callers on a read-only node, no matter how they reached this port.
+            // Reject commands from a node whose clients are restricted to read-only access, no matter how the caller reached this
+            // port.
             var callerNode = session.Store.Read().State.Nodes.Find(new NodeId(node));
             if (callerNode?.MayOperate() == false)
             {

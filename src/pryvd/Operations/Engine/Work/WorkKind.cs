@@ -10,7 +10,7 @@ namespace Pryvd.Operations.Work;
 /// finishes. Any exception is reported to the job as a failure.</param>
 internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationToken, Task<string>> Do)
 {
-    /// <summary>Cleanup that runs once the result has been recorded on disk.</summary>
+    /// <summary>Cleanup that runs once the task's result has been recorded on disk.</summary>
     public Func<CancellationToken, Task> After { get; init; } = _ => Task.CompletedTask;
 }
 

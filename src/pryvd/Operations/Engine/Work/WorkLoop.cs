@@ -23,7 +23,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     /// </summary>
     private static readonly TimeSpan MaxCleanupGap = TimeSpan.FromHours(1);
 
-    /// <summary>How often the last-used timestamp is written to the data disk.</summary>
+    /// <summary>How often this node writes a timestamp to its data disk to record when the disk was last in use.</summary>
     private const long LastUsedIntervalMs = 60_000;
 
     private readonly TakeOverRecovery _takeOver = new(context);
@@ -41,8 +41,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
-    /// Runs the polling loop until cancelled. Job tasks that have already started continue after cancellation. The loop must not
-    /// await slow operations, because a job may keep an instance paused until the loop starts the job's next task.
+    /// Polls for job tasks until cancelled. Tasks that have already started continue after cancellation. The loop must not await
+    /// slow operations, because a job may keep an instance paused until the loop starts the job's next task.
     /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -96,8 +96,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     }
 
     /// <summary>
-    /// Returns the job if it still requests the task. For a new task, first catches up with the leader's committed state, because
-    /// a lagging node may see a task that is no longer wanted.
+    /// Returns the job if it still requests the given task, otherwise null. Before a new task starts, this node catches up with
+    /// the leader, because an outdated local state may contain a task that is no longer wanted.
     /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
         (context.Work.Find(work.Id) is not null || await context.Session.ReadIndexAsync() is not null)
@@ -171,7 +171,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         DeleteOutputBefore(context.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
     }
 
-    /// <summary>Deletes the output of jobs that are no longer retained.</summary>
+    /// <summary>Deletes the log output of old jobs that the cluster no longer keeps in its job history.</summary>
     /// <param name="logs">The folder with the output of everything that runs on this node.</param>
     /// <param name="job">The oldest retained job.</param>
     internal static void DeleteOutputBefore(string logs, long job)

@@ -30,7 +30,9 @@ internal sealed class WorkRunner(
 
     /// <summary>Starts new job tasks and cancels those that are no longer assigned. Does not block.</summary>
     /// <param name="wanted">All tasks that are currently assigned to this node.</param>
-    /// <param name="shutdown">Cancelled when the daemon stops. Running tasks then stay recorded as running.</param>
+    /// <param name="shutdown">
+    /// Cancelled when the daemon stops. Tasks that are interrupted this way remain recorded on disk as running.
+    /// </param>
     public void Reconcile(IReadOnlyList<(long Job, JobWork Work)> wanted, CancellationToken shutdown)
     {
         memory.Wanted = wanted.Select(item => item.Work.Id).ToHashSet(StringComparer.Ordinal);
@@ -50,8 +52,8 @@ internal sealed class WorkRunner(
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
-                // Check the set of running tasks before checking the journal. A finished task is written to the journal before it
-                // leaves the set, so this order cannot start a task twice.
+                // Check the set of running tasks first and the on-disk task journal second. A finished task is written to the
+                // journal before it is removed from the set, so with this order no task is started twice.
                 var lifetime = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
                 _ = Task.Run(() => RunAsync(job, work, lifetime, shutdown), CancellationToken.None);
             }

@@ -53,14 +53,15 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
 
     /// <summary>
-    /// Path of the destination folder's manifest. Snapshot-based transfers use the manifest instead of the file lists.
+    /// Path of the manifest that describes the destination folder's contents. Snapshot-based transfers use the manifest instead
+    /// of the file lists.
     /// </summary>
     public string Manifest => $"{lists}/manifest";
 
-    /// <summary>Creates the folder for the lists.</summary>
+    /// <summary>Creates the folder that stores the file lists used to detect changes.</summary>
     public void CreateFolder() => Directory.CreateDirectory(lists, OwnerOnly);
 
-    /// <summary>Fills the destination folder from this node's standby of the same instance, if a standby exists.</summary>
+    /// <summary>Fills the destination folder from the standby copy of the instance's data, if this node stores one.</summary>
     /// <param name="requireFreeSpace">Called before any disk space is used.</param>
     /// <exception cref="WorkException">There is not enough free space, or the standby cannot be copied.</exception>
     public async Task SeedAsync(StandbyFolder standby, Func<Task> requireFreeSpace, CancellationToken cancel)
@@ -86,8 +87,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         await requireFreeSpace();
         if (standby.Complete is { } complete)
         {
-            // The standby has only one directory tree, so copy the tree instead of moving it. This happens if no data has changed
-            // since the first standby sync.
+            // Copy the standby's data instead of moving it, because the standby has no second directory tree to keep. This
+            // happens if no data has changed since the first standby sync.
             await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
             File.Copy(
                 File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path,
@@ -148,14 +149,15 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     }
 
     /// <summary>Verifies the copied files that are unchanged on the source node since the last listing.</summary>
-    /// <returns>Null if the source node's pryvd version cannot compute digests.</returns>
+    /// <returns>The result of the verification, or null if the source node's pryvd version cannot compute file digests.</returns>
     public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
         await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel)
             ? await Check.CompareAsync(cancel)
             : null;
 
     /// <summary>
-    /// Runs and verifies the final copy pass. To reduce downtime, the source node computes its digests during the pass.
+    /// Copies the last changes after the instance has stopped, and verifies the copied files. To reduce downtime, the source node
+    /// computes its file digests while the copy is running.
     /// </summary>
     /// <exception cref="WorkException">Copying failed, or the copied files differ from the originals.</exception>
     public async Task CopyAndCheckAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)

@@ -16,7 +16,9 @@ namespace Pryvd.Operations.Work;
 /// <param name="source">The node that stores the originals.</param>
 internal sealed class ContentCheck(IDriver? driver, string folder, string checkedList, SourceReader source)
 {
-    /// <summary>The name of the stream that serves <see cref="FileDigests"/>.</summary>
+    /// <summary>
+    /// The name of the RPC stream through which the source node sends file digests (<see cref="FileDigests"/>).
+    /// </summary>
     public const string Stream = "home-digests";
 
     // A script that selects the files that are not verified yet. $1 is the source node's file list, $2 the list of verified
@@ -118,8 +120,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     }
 
     /// <summary>
-    /// Whether the path is skipped during verification. The data folder's marker file is always skipped, because the source
-    /// daemon may rewrite it at any time.
+    /// Whether the path is skipped during verification. The file that identifies the data folder (its marker file) is always
+    /// skipped, because the daemon on the source node may rewrite it at any time.
     /// </summary>
     private bool IsExcluded(string path)
     {

@@ -61,16 +61,16 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// Whether repeated failures look like the result of constantly changing files. Varying errors count as transient; the same
-    /// error on every attempt is a real failure.
+    /// Whether repeated rsync failures are probably caused by files that keep changing. Errors that differ between attempts count
+    /// as transient. The same error on every attempt counts as a real failure.
     /// </summary>
     private static bool AreTransient(List<string> failures) =>
         failures.Count == SourceResult.MaxFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
     /// <summary>
     /// Makes one attempt to transfer the files. Old rsync versions corrupt existing files in sparse mode
-    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with those versions the attempt ends with a non-sparse rsync run. If the
-    /// instance is running, a sparse run comes first to create the holes.
+    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>). With those versions, the attempt ends by running rsync without sparse mode.
+    /// If the instance is still running, rsync first runs in sparse mode to create the holes in sparse files.
     /// </summary>
     private async Task<RsyncResult> AttemptAsync(bool isLive, CancellationToken cancel)
     {
@@ -131,7 +131,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// Runs the rsync process. If the guard exits, rsync is killed too, and the transfer can be retried after the guard restarts.
+    /// Runs the rsync process. If pryvd's supervisor (the guard process) exits, rsync is killed too. The transfer can be retried
+    /// after the supervisor restarts.
     /// </summary>
     private async Task<PipedProcessExit> RunAsync(BoundedCommand command, CancellationToken lifetime, CancellationToken cancel)
     {

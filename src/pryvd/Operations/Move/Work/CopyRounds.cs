@@ -9,14 +9,16 @@ namespace Pryvd.Operations.Work;
 internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
 {
     /// <summary>
-    /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="TargetPassTime"/>.
+    /// Maximum number of copy passes while the instance is running. Copying is repeated until a pass takes less than
+    /// <see cref="TargetPassTime"/>.
     /// </summary>
     private const int MaxLivePasses = 4;
 
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Retry timeout for the final pass. The timeout is short because the instance is stopped during that pass.
+    /// How long to retry after a lost connection during the last copy pass. The timeout is short because the instance is stopped
+    /// during that pass.
     /// </summary>
     private static readonly TimeSpan FinalRetryTimeout = TimeSpan.FromSeconds(15);
 

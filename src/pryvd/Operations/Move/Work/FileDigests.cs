@@ -16,7 +16,10 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class FileDigests
 {
-    /// <summary>The option of <see cref="HotSource.Verb"/> that runs <see cref="Serve"/>.</summary>
+    /// <summary>
+    /// The command-line option that makes the subcommand <see cref="HotSource.Verb"/> compute file digests by running
+    /// <see cref="Serve"/>.
+    /// </summary>
     public const string Option = "--digests";
 
     /// <summary>
@@ -37,7 +40,7 @@ internal static class FileDigests
 
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Answers one request on the node that has the original files.</summary>
+    /// <summary>Computes and sends the digests for one request. Runs on the node that has the original files.</summary>
     /// <exception cref="IOException">A file cannot be read, or the connection is lost.</exception>
     public static void Serve(string folder, Stream input, Stream output, CancellationToken cancel)
     {
@@ -67,9 +70,9 @@ internal static class FileDigests
                 WriteRecord(writer, $"{digest} {records.Current}");
             }
 
-            // Whether the open file is unchanged since it was listed. While the instance runs, files on a different file system
-            // than the data folder are skipped. Those file systems are not flushed before copying, so a file's ctime may not
-            // reflect a memory-mapped write.
+            // Whether the open file is unchanged since it was listed. While the instance runs, a file on a different file system
+            // than the data folder does not count as unchanged. Such file systems are not flushed before copying, so the file's
+            // ctime may not reflect a memory-mapped write.
             bool IsAsListed(SafeFileHandle open)
             {
                 var entry = DiskFolder.StatHandle(open);

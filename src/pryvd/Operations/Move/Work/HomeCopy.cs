@@ -7,7 +7,9 @@ namespace Pryvd.Operations.Work;
 /// <param name="Folder">The destination folder, which the instance does not use yet.</param>
 internal sealed record HomeCopy(string Executable, string Folder)
 {
-    /// <summary>Name of the stream and rsync module that serve the data.</summary>
+    /// <summary>
+    /// The name of both the RPC stream and the rsync module through which the instance's data folder is transferred.
+    /// </summary>
     public const string Module = "home";
 
     /// <summary>Name of the stream that lists the change time of each file.</summary>

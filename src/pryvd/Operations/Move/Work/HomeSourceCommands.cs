@@ -45,9 +45,9 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         exit $code
         """;
 
-    // A script that lists all files and folders. It omits the data folder's marker file, because every scan touches that file to
-    // read the file system clock. If the instance is paused, the script keeps running until the caller closes the stream. Closing
-    // the stream ends the pause.
+    // A script that lists all files and folders. It omits the file that identifies the data folder (its marker file), because
+    // every scan touches that file to read the file system clock. If the instance is paused, the script keeps running until the
+    // caller closes the stream, which resumes the instance.
     private const string ListEntries = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -92,11 +92,11 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     /// <param name="isPaused">Whether the instance is paused. The command then runs until its input is closed.</param>
     public BoundedCommand AllEntries(bool isPaused) => CommandOf("/bin/sh", "-c", ListEntries, "sh", isPaused ? "held" : "");
 
-    /// <summary>Reports which blocks of large files have changed.</summary>
+    /// <summary>Returns the command that reports which blocks of large files have changed.</summary>
     /// <param name="daemonCommand">The command that runs this daemon's executable.</param>
     public BoundedCommand Blocks(IReadOnlyList<string> daemonCommand) => OwnCommand([.. daemonCommand, HotSource.Verb]);
 
-    /// <summary>Serves <see cref="FileDigests"/>.</summary>
+    /// <summary>Returns the command that computes file digests for the target node (<see cref="FileDigests"/>).</summary>
     /// <param name="daemonCommand">The command that starts this daemon's program.</param>
     public BoundedCommand Digests(IReadOnlyList<string> daemonCommand) =>
         OwnCommand([.. daemonCommand, HotSource.Verb, FileDigests.Option]);

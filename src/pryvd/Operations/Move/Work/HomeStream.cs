@@ -12,7 +12,10 @@ internal static class HomeStream
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
-    /// <summary>The stream that sends the changes to the instance's data folder since the previous copy pass.</summary>
+    /// <summary>
+    /// The RPC stream that sends what has changed in the instance's data folder since the data was last copied to the target
+    /// node.
+    /// </summary>
     public static readonly StreamKind Snapshot = new(SnapshotRounds.Stream, (request, cancel) =>
         WhenStoppedAsync(request, home => SendSnapshot(request, home.Folder), cancel)
     );
@@ -56,8 +59,8 @@ internal static class HomeStream
     }
 
     /// <summary>
-    /// Builds the stream's command. For the final pass, first waits for the instance to stop, because the target node sends its
-    /// request early to save time.
+    /// Builds the command that sends the data. If the request is for the last copy pass, first waits until the instance has
+    /// stopped. The wait is needed because the target node sends that request early to save time.
     /// </summary>
     private static async Task<BoundedCommand> WhenStoppedAsync(
         StreamRequest request,

@@ -18,7 +18,7 @@ internal interface IHomeSource
 
 /// <summary>The result of a process on the source node.</summary>
 /// <param name="Failure">
-/// The RPC error that prevented learning the process's result. Null if the process exited or was cancelled.
+/// The RPC error, if the call failed before the process's result was received. Null if the process exited or was cancelled.
 /// </param>
 /// <param name="Exit">The exit status, or null if the process was cancelled or the connection failed.</param>
 internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)

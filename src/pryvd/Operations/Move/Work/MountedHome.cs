@@ -9,8 +9,8 @@ namespace Pryvd.Operations.Work;
 internal static class MountedHome
 {
     /// <summary>
-    /// Returns an error message if a mount prevents replacing the data folder, or null. After a reboot, the mount would hide the
-    /// new data.
+    /// Returns an error message if a mounted file system prevents replacing the data folder, otherwise null. The folder must not
+    /// be replaced because, after a reboot, the mount would hide the new data.
     /// </summary>
     public static string? FindError(string home) => MountTable.Read().FindIn(home) is { } point ? Message(home, point) : null;
 

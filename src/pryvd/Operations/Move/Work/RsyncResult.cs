@@ -54,14 +54,14 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
     public bool IsComplete(bool isLive) => Local.ExitCode == 0 || (isLive && Local.ExitCode == Vanished);
 
     /// <summary>
-    /// Whether files changing on the source node may have caused the failure. In that case the next pass copies the missing
-    /// files.
+    /// Whether rsync may have failed because files changed on the source node during the copy. In that case the next rsync run
+    /// copies the missing files.
     /// </summary>
     public bool MayBeConcurrentChange => Local.ExitCode is Partial or ProtocolError;
 
     /// <summary>
-    /// Whether retrying rsync might succeed. A partial transfer is retried even if no file changes. For example, rsync fails once
-    /// when it replaces a folder with a hard link to a named pipe.
+    /// Whether retrying rsync might succeed. A partial transfer is retried even if the source files are not changing, because
+    /// some errors occur only once. For example, rsync fails once when it replaces a folder with a hard link to a named pipe.
     /// </summary>
     public bool IsRetryable(bool isLive) =>
         !Remote.IsRefused

@@ -8,7 +8,7 @@ namespace Pryvd.Operations.Work;
 /// runs, and once more after it has stopped. The methods return false if the source node runs release 0.4; use
 /// <see cref="CopyRounds"/> in that case.
 /// </summary>
-/// <param name="manifest">Path of the local folder's manifest.</param>
+/// <param name="manifest">Path of the manifest that describes the local folder's contents.</param>
 internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string folder, string manifest, CopyProgress progress)
 {
     /// <summary>Name of the stream that sends the changes to an instance's data folder during a move.</summary>
@@ -25,7 +25,7 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
     public SnapshotProcess Process { get; init; } = SnapshotProcess.Own;
 
     /// <summary>Copies the data in repeated passes while the instance is running, until a pass finishes quickly.</summary>
-    /// <param name="expectedBytes">How much the first pass has to copy, or 0 if unknown.</param>
+    /// <param name="expectedBytes">The number of bytes that the first copy pass has to transfer, or 0 if unknown.</param>
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task<bool> TryCopyLiveAsync(long expectedBytes, CancellationToken cancel)
     {

@@ -12,8 +12,8 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies a retained data folder from any node into a staging folder next to the instance's data. The source folder is not
-/// modified.
+/// Copies an older copy of an instance's data from any node into a temporary (staging) folder next to the instance's data folder.
+/// The source folder is not modified.
 /// </summary>
 internal sealed class CopyFetch(AgentContext parts)
 {
@@ -21,10 +21,12 @@ internal sealed class CopyFetch(AgentContext parts)
 
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>The stream kinds through which the source node serves a retained data folder.</summary>
+    /// <summary>The RPC streams through which the source node sends an older copy of an instance's data.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = StreamsOf(StreamPrefix, Offer);
 
-    /// <summary>Creates the stream types that the source node must serve for <see cref="TransferAsync"/>.</summary>
+    /// <summary>
+    /// Creates the definitions of the RPC streams that the source node must offer for <see cref="TransferAsync"/>.
+    /// </summary>
     /// <param name="offer">Validates the request and returns the folder to send.</param>
     public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
         [
@@ -38,7 +40,7 @@ internal sealed class CopyFetch(AgentContext parts)
             ),
         ];
 
-    /// <summary>Fetches the retained data folder into the job's staging folder.</summary>
+    /// <summary>Fetches the selected copy of the instance's data into the job's temporary (staging) folder.</summary>
     /// <returns>Text for the job's message that names the source node.</returns>
     /// <exception cref="WorkException">The data cannot be fetched.</exception>
     public Task<string> RunAsync(Job job, CopySource source, InstanceId instance, CancellationToken cancel)

@@ -39,11 +39,12 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
             return;
         }
 
-        // Schedule the 'thaw' hook for the next start of the instance, because the backup was taken while writes were frozen.
+        // Schedule the 'thaw' hook, which resumes writes, for the next start of the instance. This is needed because the backup
+        // was taken while writes were frozen.
         new PendingThaws(paths).Write(assignment.Instance);
 
-        // Write a new marker file that identifies the folder as the instance's current data. An empty folder needs no cleanup of
-        // removed users.
+        // Write a new marker file that identifies the folder as the instance's current data. Restored data may still contain
+        // users who have since been removed and must be cleaned up; an empty folder needs no such cleanup.
         (
             isEmpty
                 ? HomeMarker.Create(clusterId, assignment, now)
@@ -52,8 +53,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
         {
-            // Record when the replaced data was last in use. If the folder holds the instance's current data, that is now.
-            // Otherwise pass 0, so that the time is taken from the files.
+            // Record when the replaced data was last in use. For the instance's current data folder, use the current time. For
+            // any other folder, pass 0 so that the time is taken from the files.
             var nowMs = now.ToUnixTimeMilliseconds();
             var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
             CopyStore.Retire(

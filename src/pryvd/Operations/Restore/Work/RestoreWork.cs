@@ -116,8 +116,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                         homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
                         break;
                     default:
-                        // Record that the current data folder contains no data of removed users. Do this before replacing the
-                        // folder, because a rollback may put the same folder back in use.
+                        // Record that the current data folder contains no data of users who were removed from the instance. Do
+                        // this before replacing the folder, because undoing the restore may put the same folder back in use.
                         _removedUsers.TryMarkClean(assignment.Instance);
                         homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
                         return

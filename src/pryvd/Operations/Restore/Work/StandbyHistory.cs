@@ -12,23 +12,29 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Keeps a snapshot of each complete standby round, where the file system lets copies share their blocks.
+/// Keeps a snapshot of the standby copy after each completed sync, if the file system lets copies share disk blocks.
 /// <see cref="CopyPolicy"/> decides when a snapshot is deleted.
 /// </summary>
 internal sealed class StandbyHistory(AgentContext context)
 {
-    /// <summary>Data that does not change gets a new snapshot this often, so that its history does not expire.</summary>
+    /// <summary>
+    /// How often a new snapshot is taken even if the data has not changed. Without this, all snapshots of unchanged data would
+    /// eventually expire.
+    /// </summary>
     private const long IdleIntervalMs = 3_600_000;
 
-    /// <summary>For each instance whose standby has not changed since its last snapshot: the time of that snapshot.</summary>
+    /// <summary>
+    /// The time of the last snapshot of each standby copy that has not changed since that snapshot, by instance.
+    /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _upToDate = new();
 
     private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
 
     /// <summary>
-    /// Takes the snapshot. A failure raises an alert and does not affect the standby. The caller holds the instance's lock.
+    /// Takes a snapshot of the instance's standby copy. A failure raises an alert but does not affect the standby copy. The
+    /// caller must hold the instance's lock.
     /// </summary>
-    /// <param name="hasChanged">False if the round only advanced the time of the standby.</param>
+    /// <param name="hasChanged">False if the standby sync found no changed data and only updated the standby's timestamp.</param>
     public async Task RecordAsync(InstanceId instance, StandbyFolder standby, bool hasChanged, CancellationToken cancel)
     {
         if (hasChanged)
@@ -98,7 +104,9 @@ internal sealed class StandbyHistory(AgentContext context)
             && !CopyRetention.IsShortForHistory(paths);
     }
 
-    /// <summary>The snapshot gets its name only when it is complete and on the disk.</summary>
+    /// <summary>
+    /// Creates the snapshot folder. The folder gets its final name only after it is complete and flushed to disk.
+    /// </summary>
     private async Task SnapshotAsync(InstanceId instance, StandbyFolder standby, CompleteCopy complete, CancellationToken cancel)
     {
         var (tree, unfinished) = (standby.TreeOf(complete.Tree), $"{standby.Work}/history");

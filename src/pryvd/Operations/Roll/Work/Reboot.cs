@@ -6,7 +6,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Reboots the machine. No other part of pryvd does that.</summary>
+/// <summary>Reboots the machine. This is the only code in pryvd that does so.</summary>
 /// <param name="isService">Whether systemd runs this daemon and will therefore start it again after the reboot.</param>
 internal sealed class Reboot(IDriver driver, bool isService)
 {

@@ -11,12 +11,17 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
 {
     private const int BufferBytes = 256 << 10;
 
-    /// <summary>Maximum length of the last record: its prefix, a space, an exit code and a null byte.</summary>
+    /// <summary>
+    /// Maximum length of the record that ends a file list. The record consists of a prefix, a space, an exit code and a null
+    /// byte.
+    /// </summary>
     private const int MaxTrailerBytes = 8;
 
     private static readonly byte[] TrailerPrefix = Encoding.ASCII.GetBytes($"{HomeSourceCommands.EndOfEntries} ");
 
-    /// <summary>Pauses the processes and returns once the file list is complete.</summary>
+    /// <summary>
+    /// Pauses the instance's processes on the source node, and returns once the list of the instance's files has been received.
+    /// </summary>
     /// <param name="source">The node that stores the instance's data folder.</param>
     /// <param name="file">The path to write the list to.</param>
     /// <param name="cancel">Resumes the processes.</param>
@@ -60,7 +65,9 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
         await ((Task)remote).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Checks the last record of a file list and removes it.</summary>
+    /// <summary>
+    /// Validates the trailer record at the end of a file list, which holds the listing's exit code, and removes that record.
+    /// </summary>
     /// <param name="node">The node that sent the list.</param>
     /// <param name="isLive">Whether files may have vanished while the list was created.</param>
     /// <exception cref="WorkException">The list is incomplete.</exception>

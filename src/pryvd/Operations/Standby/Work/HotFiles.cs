@@ -9,14 +9,17 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Synchronizes large, constantly changing files, such as database files, block by block. Rsync would exceed the pause limit,
-/// because it reads the whole file first on one node and then on the other. Instead, this node sends its block hashes, and the
-/// source node replies with the blocks that differ. This exchange repeats while the instance runs, and once more while it is
-/// paused. Rsync then finds the files up to date and skips them.
+/// Synchronizes large, constantly changing files, such as database files, block by block. Rsync would keep the instance paused
+/// for too long, because it reads the whole file first on one node and then on the other. Instead, this node sends its block
+/// hashes, and the source node replies with the blocks that differ. This exchange repeats while the instance runs, and once more
+/// while it is paused. Rsync then finds the files up to date and skips them.
 /// </summary>
 internal sealed class HotFiles : IAsyncDisposable
 {
-    /// <summary>Name of the stream that runs <see cref="HotSource"/> on the other node.</summary>
+    /// <summary>
+    /// Name of the RPC stream that connects to a <see cref="HotSource"/> process on the source node, which sends the changed
+    /// blocks.
+    /// </summary>
     public const string Name = "standby-blocks";
 
     /// <summary>Minimum size of a file that is synchronized block by block.</summary>
@@ -29,8 +32,8 @@ internal sealed class HotFiles : IAsyncDisposable
     private const int MinTotalFactor = 8;
 
     /// <summary>
-    /// Maximum number of catch-up passes while the instance runs. Passes are repeated until one takes no longer than
-    /// <see cref="TargetPassTime"/>.
+    /// Maximum number of times that changed blocks are fetched while the instance is running. Fetching is repeated until it takes
+    /// no longer than <see cref="TargetPassTime"/>.
     /// </summary>
     private const int MaxCatchUpPasses = 4;
 
@@ -221,7 +224,7 @@ internal sealed class HotFiles : IAsyncDisposable
         return BinaryPrimitives.ReadInt32LittleEndian(buffer);
     }
 
-    /// <param name="file">Null if the file no longer exists.</param>
+    /// <param name="file">The local file to update, or null if it no longer exists.</param>
     /// <param name="at">
     /// The offset of the block. In a file's final record, which has a block length of zero, this is the file's size.
     /// </param>

@@ -12,7 +12,7 @@ namespace Pryvd.Operations.Work;
 /// <param name="to">Output to the standby node.</param>
 internal sealed class HotSource(string home, Stream from, Stream to)
 {
-    /// <summary>Name of the hidden command.</summary>
+    /// <summary>The hidden CLI subcommand that sends the changed blocks.</summary>
     public const string Verb = "changed-blocks";
 
     /// <summary>
@@ -91,7 +91,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
     /// Sends the changed blocks of one file. A path that is no longer a regular file with a single link is skipped and left to
     /// rsync.
     /// </summary>
-    /// <returns>The block hashes of the standby's file after the update.</returns>
+    /// <returns>The block hashes that the standby node's file will have once it has applied the sent blocks.</returns>
     private ulong[] Send(
         BinaryWriter writer,
         DiskFolder root,

@@ -7,7 +7,7 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>Pauses the processes of an instance while the last changes are copied into a snapshot.</summary>
-/// <param name="runningLimit">Maximum time for which the instance may be paused if it is running.</param>
+/// <param name="runningLimit">Maximum time for which a running instance may be paused.</param>
 internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpan runningLimit, string home)
 {
     /// <summary>Pauses the instance while the action runs.</summary>

@@ -7,8 +7,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Requests a final standby sync for each stopped instance on this node before the machine shuts down, so that the standbys
-/// contain the last writes.
+/// Before the machine shuts down, requests a final sync of the standby copy of each stopped instance on this node, so that the
+/// copies contain the last writes.
 /// </summary>
 internal static class LastRounds
 {
@@ -29,7 +29,8 @@ internal static class LastRounds
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The stream that asks the standby node for a final refresh. The stream ends when the refresh is complete.
+    /// The RPC stream through which a node that is shutting down requests a final refresh from the standby node. The stream ends
+    /// when the refresh is complete.
     /// </summary>
     public static readonly StreamKind Request = new(StreamName, ServeAsync) { IsForJobs = false };
 

@@ -7,8 +7,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Until 0.6: refreshes a standby from a node that runs 0.4 and cannot send snapshots. Rsync copies the data, first while the
-/// instance runs and then during a short pause. Changes are detected by each file's change time (ctime).
+/// Until 0.6: refreshes a standby copy when the source node runs pryvd 0.4, which cannot send snapshots. Rsync copies the data,
+/// first while the instance runs and then during a short pause. Changes are detected by each file's change time (ctime).
 /// </summary>
 /// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
 /// <param name="source">The node that stores the instance's data.</param>
@@ -24,8 +24,8 @@ internal sealed class RsyncRound(
 )
 {
     /// <summary>
-    /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="TargetPassTime"/>, so
-    /// that little is left for the pause.
+    /// Maximum number of rsync runs while the instance is running. Rsync is repeated until a run takes less than
+    /// <see cref="TargetPassTime"/>, so that little is left to copy while the instance is paused.
     /// </summary>
     private const int MaxLivePasses = 6;
 
@@ -45,7 +45,7 @@ internal sealed class RsyncRound(
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Extra time beyond the pause limit for the source node to report its result.</summary>
+    /// <summary>Extra time, beyond the instance's maximum pause, that the source node gets to report its result.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     private readonly StandbyChangeTracker _files = new(driver, folder, source);
@@ -65,7 +65,8 @@ internal sealed class RsyncRound(
     public required long LargeListBytes { get; init; }
 
     /// <summary>
-    /// Updates a standby directory tree and flushes it to disk. Skips this if the existing standby is up to date.
+    /// Copies the instance's data into one of the standby's directory trees and flushes it to disk. Copies nothing if the
+    /// existing standby is up to date.
     /// </summary>
     /// <returns>The directory tree to record as the finished standby.</returns>
     /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
@@ -76,7 +77,8 @@ internal sealed class RsyncRound(
         await _files.ListAsync(cancel);
         if (!IsForced && folder.Complete is { } complete && _files.MatchesTree(complete.Tree))
         {
-            // No files have changed, so only advance the standby's snapshot time to the start of the listing.
+            // No files have changed, so nothing is copied. Only advance the standby's snapshot time to the moment at which the
+            // file listing started.
             return complete with { MomentMs = startedAt, HeldMs = 0 };
         }
 

@@ -12,14 +12,14 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The process that sends or receives a snapshot over its standard streams. The guard runs this process, because the daemon's
-/// sandbox cannot create device files, setuid bits and some attributes. The process writes its result or error as the last line
-/// of standard error.
+/// The process that sends or receives a snapshot over its standard streams. It runs under pryvd's supervisor (the guard process),
+/// because the daemon's sandbox cannot create device files, setuid bits and some attributes. The process writes its result or
+/// error as the last line of standard error.
 /// </summary>
-/// <param name="Executable">The command that starts this program.</param>
+/// <param name="Executable">The command that starts the pryvd executable.</param>
 internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
 {
-    /// <summary>Name of the hidden command.</summary>
+    /// <summary>The hidden CLI subcommand that sends or receives a snapshot.</summary>
     public const string Verb = "snapshot-work";
 
     /// <summary>
@@ -49,7 +49,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     public BoundedCommand SendForMove(string home, SourceState state, bool isFinal, long bytesPerSecond) =>
         Command(MoveMode, home, state.ManifestFile, state.References, isFinal.ToString(), Text(bytesPerSecond));
 
-    /// <summary>Receives a snapshot into an existing folder, without flushing it.</summary>
+    /// <summary>
+    /// Returns the command that receives a snapshot into an existing folder. The command does not flush the folder to disk.
+    /// </summary>
     public BoundedCommand Receive(string folder, string manifest) => Command(ReceiveMode, folder, manifest);
 
     /// <summary>
@@ -58,7 +60,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     public BoundedCommand ReceiveStandby(StandbyFolder folder, string tree, bool isForced) =>
         Command(StandbyMode, folder.Path, tree, isForced.ToString());
 
-    /// <param name="arguments">The arguments after the verb.</param>
+    /// <param name="arguments">The command-line arguments after the subcommand name.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(string[] arguments)
     {

@@ -16,7 +16,7 @@ internal enum TransferFailure
     /// <summary>The connection broke, or the source node is down.</summary>
     Unreachable,
 
-    /// <summary>A process failed, was killed or hung.</summary>
+    /// <summary>The sending or receiving process failed, was killed or hung.</summary>
     Process,
 }
 
@@ -146,7 +146,7 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
         }
     }
 
-    /// <param name="local">Null if the receiver was not started.</param>
+    /// <param name="local">The exit status of the local receiving process, or null if that process was not started.</param>
     private string? Conclude(PipedProcessExit? local, SourceResult remote)
     {
         if (local is { ExitCode: 0 } && remote.Exit is { ExitCode: 0 })

@@ -8,21 +8,28 @@ using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Locates and deletes the state that this node saves about the last snapshot of each local data folder.</summary>
+/// <summary>
+/// Locates and deletes the change-tracking state that this node saves after sending a snapshot of an instance's data folder.
+/// </summary>
 internal static class SourceStates
 {
     /// <summary>
-    /// Maximum age of the reference copy of the data that is kept from the last snapshot. The age is limited because the
-    /// reference copy keeps overwritten data on disk.
+    /// Maximum age of the local copy (a Btrfs snapshot or file clones) that is kept to detect changes since the last snapshot.
+    /// The age is limited because that copy keeps overwritten data on disk.
     /// </summary>
     private static readonly TimeSpan MaxReferenceAge = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns the saved snapshot state used to refresh an instance's standby.</summary>
+    /// <summary>
+    /// Returns the change-tracking state that this node uses when it sends snapshots to an instance's standby node.
+    /// </summary>
     public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, NameOf(instance));
 
-    /// <summary>Returns the saved snapshot state for an instance move. A move runs in parallel with standby refreshes.</summary>
+    /// <summary>
+    /// Returns the change-tracking state for moving an instance. A move has its own state, because it runs in parallel with
+    /// standby refreshes.
+    /// </summary>
     /// <param name="readsAll">Whether to read all files, even those that the last standby refresh found unchanged.</param>
     public static SourceState CreateForMove(AgentPaths paths, InstanceId instance, long job, bool readsAll)
     {
@@ -44,8 +51,8 @@ internal static class SourceStates
         });
 
     /// <summary>
-    /// Deletes saved snapshot states that are no longer needed. Also deletes a snapshot's reference data if it is old or disk
-    /// space is low.
+    /// Deletes change-tracking states that are no longer needed. Also deletes the local copies that are kept to detect changes
+    /// (Btrfs snapshots or file clones), if they are old or disk space is low.
     /// </summary>
     /// <param name="sources">The instances on this node that have a standby.</param>
     /// <param name="jobs">The open jobs.</param>

@@ -14,12 +14,14 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder, IHomeSource source)
 {
-    /// <summary>With more changed names than this, a full scan is faster.</summary>
+    /// <summary>
+    /// Maximum number of changed paths that are passed to rsync individually. With more paths, a full scan is faster.
+    /// </summary>
     private const int MaxNames = 4_000;
 
     private const int BufferBytes = 64 << 10;
 
-    /// <summary>Maximum total size of the names that are kept in memory.</summary>
+    /// <summary>Maximum total size of the changed path names that are kept in memory, in bytes.</summary>
     private const int MaxNameBytes = 4 << 20;
 
     // A script that lists the local files and finds those that are missing from the source node's file list. These files existed
@@ -61,7 +63,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     /// </summary>
     private bool _isInterrupted;
 
-    /// <summary>Path of the source's latest file list.</summary>
+    /// <summary>Path of the most recent file list received from the source node.</summary>
     public string CurrentList => $"{folder.Work}/now";
 
     private string PreviousList => $"{folder.Work}/before";
@@ -74,10 +76,13 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     /// </summary>
     public HashSet<string> Changing { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The value for <see cref="HomeCopy.IncludeFile"/>.</summary>
+    /// <summary>
+    /// Path of the file with the rsync patterns that select the changed files, or null to copy everything
+    /// (<see cref="HomeCopy.IncludeFile"/>).
+    /// </summary>
     public string? IncludeFile { get; private set; }
 
-    /// <summary>Fetches the source's file list.</summary>
+    /// <summary>Fetches the list of the instance's files from the source node.</summary>
     /// <exception cref="WorkException">The list cannot be fetched.</exception>
     public async Task ListAsync(CancellationToken cancel)
     {
@@ -95,13 +100,15 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         FrozenHome.RemoveTrailer(CurrentList, source.Name, isLive: true);
     }
 
-    /// <summary>Size in bytes of the source's file list from the last copy pass.</summary>
+    /// <summary>Size in bytes of the source node's file list that was saved after the last rsync run.</summary>
     public long ListBytes => new FileInfo(PreviousList).Length;
 
-    /// <summary>Whether the source's latest file list equals the file list from the last copy pass.</summary>
+    /// <summary>Whether the source node's latest file list equals the list that was saved after the last rsync run.</summary>
     public bool IsUnchangedSinceCopy() => AreSame(CurrentList, PreviousList);
 
-    /// <summary>Whether the source's latest file list equals the file list stored for the given standby tree.</summary>
+    /// <summary>
+    /// Whether the source node's latest file list equals the list stored for the given directory tree of the standby copy.
+    /// </summary>
     public bool MatchesTree(string tree) => File.Exists(folder.FilesOf(tree)) && AreSame(CurrentList, folder.FilesOf(tree));
 
     /// <summary>
@@ -145,8 +152,8 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         IncludeFile = _hasBaseline && !_isInterrupted && names.AsSpan().Count((byte)0) <= MaxNames ? $"{folder.Work}/only" : null;
         if (IncludeFile is not null)
         {
-            // Always include the data folder's marker file, which identifies the instance that owns the data. The file lists omit
-            // this file.
+            // Always copy the file that identifies which instance owns the data folder (its marker file). It must be added here
+            // because the file lists omit it.
             await File.WriteAllBytesAsync(IncludeFile, NamePatterns.Build([.. names, .. Marker]), cancel);
         }
 

@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Prepares the standby on this node to become the instance's data folder during a failover.</summary>
+/// <summary>During a failover, prepares the standby copy on this node to become the instance's data folder.</summary>
 internal sealed class StandbyPromoter(AgentContext context)
 {
     public WorkKind Kind => new(JobWork.Take, (request, cancel) => Task.Run(() => Promote(request.Job), cancel));

@@ -22,8 +22,8 @@ internal readonly record struct ReceivedSnapshot(bool IsNew, SnapshotTiming Timi
 }
 
 /// <summary>
-/// Receives a snapshot into one of a standby's directory trees. That tree is first brought up to date locally from the last
-/// completed tree, so each change crosses the network only once. The completed tree is never modified.
+/// Receives a snapshot into one of the directory trees of a standby copy. The target tree is first updated locally from the most
+/// recently completed tree, so that each change crosses the network only once. The completed tree is never modified.
 /// </summary>
 /// <param name="tree">The directory tree to write.</param>
 /// <param name="isForced">Whether to write the directory tree even if nothing has changed.</param>
@@ -32,8 +32,8 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     private TreeReplica? _target;
 
     /// <summary>
-    /// Path of a flag file. It exists while the directory tree contains changes from an unfinished refresh, which are newer than
-    /// the last finished standby.
+    /// Path of a flag file that exists while a refresh is unfinished. It shows that this directory tree contains changes that are
+    /// newer than the last completed standby copy.
     /// </summary>
     private string AheadFlag => $"{folder.Work}/{tree}.ahead";
 
@@ -90,7 +90,10 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     private TreeReplica Open(string name) => new(folder.TreeOf(name), ManifestOf(name), ProcessTable.BootId);
 
     /// <summary>Opens the directory tree that receives the snapshot.</summary>
-    /// <param name="complete">The tree to copy the initial content from, or null to leave the content unchanged.</param>
+    /// <param name="complete">
+    /// The last completed directory tree, from which the initial content is copied. If null, the target's content is left
+    /// unchanged.
+    /// </param>
     private TreeReplica OpenTarget(TreeReplica? complete)
     {
         MountTable.RequireNoMount(folder.TreeOf(tree));
@@ -117,15 +120,16 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     }
 
     /// <summary>
-    /// Creates the new directory tree as a copy-on-write clone of the last finished tree, if the file system can do that cheaply.
+    /// Creates the new directory tree as a copy-on-write clone of the last completed directory tree, if the file system can do
+    /// that cheaply.
     /// </summary>
     private void ShareBlocks(string complete)
     {
         var path = folder.TreeOf(tree);
         if (FileSystem.KindOf(complete) == FileSystemKind.Btrfs)
         {
-            // If the last finished tree is not a subvolume yet, the new tree is created as a subvolume and the files are copied
-            // into it.
+            // If the last completed directory tree is not a Btrfs subvolume yet, the new tree is created as a subvolume and the
+            // files are copied into it.
             File.Delete(ManifestOf(tree));
             CopyStore.Delete(path);
             var manifest = ManifestOf(Path.GetFileName(complete));

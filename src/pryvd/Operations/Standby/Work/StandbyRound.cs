@@ -26,8 +26,8 @@ internal sealed class StandbyRound(
     public bool IsForced { get; init; }
 
     /// <summary>
-    /// The instance's data history, read before the refresh starts. Its Lineage and StandbyTerm values are stored with the
-    /// finished standby, so that an outdated standby can be recognized later.
+    /// The record of when the instance's data was last replaced and when its standby node was chosen, read before the refresh
+    /// starts. Both values are stored with the finished standby copy, so that an outdated copy can be recognized later.
     /// </summary>
     public DataHistory History { get; init; } = DataHistory.None;
 
@@ -75,7 +75,8 @@ internal sealed class StandbyRound(
             return await rsync.RunAsync(tree, cancel);
         }
 
-        // The snapshot contains every write acknowledged before this refresh started, because the sender started later.
+        // The snapshot contains every write that was acknowledged before this refresh started, because the sending process
+        // started after that moment.
         var received = ReceivedSnapshot.Parse(result) ?? throw new WorkException($"the receiving process failed: {result}");
         var snapshotTime = Math.Min(clock(), startedAt + received.Timing.AfterMs);
         return received.IsNew || previous is null

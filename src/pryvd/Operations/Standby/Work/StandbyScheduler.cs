@@ -23,8 +23,8 @@ namespace Pryvd.Operations.Work;
 internal sealed class StandbyScheduler(AgentContext context)
 {
     /// <summary>
-    /// Lock key for a whole instance rather than a single user. The lock is held during a standby refresh and during job steps
-    /// that use the standby.
+    /// The key that locks a whole instance rather than a single user's data. The lock is held during a standby refresh and during
+    /// job steps that use the standby copy.
     /// </summary>
     public const string LockKey = "";
 
@@ -34,8 +34,8 @@ internal sealed class StandbyScheduler(AgentContext context)
     private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
 
     /// <summary>
-    /// The cluster time at which each standby was assigned to this node. Older standby data is ignored as stale. Assignments made
-    /// before this loop started have no entry.
+    /// For each instance, the cluster time at which this node became its standby node. Standby data from before that time is
+    /// ignored as stale. There is no entry if this node was already the standby node when the refresh loop started.
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
 
@@ -56,8 +56,9 @@ internal sealed class StandbyScheduler(AgentContext context)
             var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
             foreach (var assignment in standbys)
             {
-                // Until 0.6: detect a stale standby by its assignment time. From command set 5 on, the term stored with the
-                // standby is used instead.
+                // Until 0.6: remember when this node became the standby node, so that older standby data can be recognized as
+                // stale. From version 5 of the Raft command set on, the StandbyTerm value stored with the standby copy serves
+                // this purpose.
                 if (
                     previous?.Contains(assignment.Instance) == false
                     && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth }
@@ -68,8 +69,8 @@ internal sealed class StandbyScheduler(AgentContext context)
                 }
                 else if (previous?.Contains(assignment.Instance) != true)
                 {
-                    // Report any standby data that already exists, from before a daemon restart or a temporary removal of the
-                    // instance.
+                    // Report any standby data that already exists on this node. It may date from before a daemon restart, or from
+                    // before the instance was temporarily removed.
                     Report(assignment.Instance, "");
                 }
             }
@@ -269,8 +270,8 @@ internal sealed class StandbyScheduler(AgentContext context)
             folder.ReleasePreUpdateCopy();
         }
 
-        // Never date the snapshot before the instance stopped, even if this node's clock is slightly behind. A refresh that
-        // starts after the stop contains all writes.
+        // Never set the snapshot time to before the instance stopped, even if this node's clock is slightly behind. A refresh
+        // that starts after the instance has stopped contains all of its writes.
         var stoppedAtMs = StandbySchedule.StoppedAtMs(state, assignment);
         long NowMs() => Math.Max(context.Session.Time.NowMs, stoppedAtMs ?? 0);
         var source = new HomeSource(context.Session, home, what => new StreamOpening
@@ -314,8 +315,9 @@ internal sealed class StandbyScheduler(AgentContext context)
         {
             folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesPreUpdateCopy(state, assignment));
 
-            // Request another refresh so that the standby and the pre-update snapshot use separate trees. Otherwise a failover
-            // would consume the pre-update snapshot.
+            // The standby copy and the pre-update snapshot now share one directory tree. Request another refresh, so that the
+            // standby copy gets its own tree. Otherwise a failover would run the instance on the shared tree and overwrite the
+            // snapshot.
             context.Standbys.RequestRounds(assignment.Instance, rounds: 1);
         }
     }

@@ -10,8 +10,8 @@ namespace Pryvd.Operations.Work;
 internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
 {
     /// <summary>
-    /// After this interval a refresh is retried without the free space check, because a file system with shared blocks may need
-    /// less space than estimated.
+    /// After this interval, a standby refresh is retried without checking free space first. A file system that shares blocks
+    /// between copies may need less space than estimated.
     /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromHours(1);
 
@@ -19,8 +19,8 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
     private string FullFlag => $"{folder.Work}/disk-full";
 
     /// <summary>
-    /// Runs the writing phase of a standby refresh and cleans up if the disk fills. The cleanup deletes the given directory tree,
-    /// so it must not be the complete standby or the pre-update snapshot.
+    /// Runs the part of a standby refresh that writes to disk. If the disk fills up, the given directory tree is deleted. That
+    /// tree must therefore not hold the completed standby copy or the pre-update snapshot.
     /// </summary>
     /// <exception cref="WorkException">The refresh failed, or there is still not enough free space.</exception>
     public async Task<CompleteCopy> RunAsync(string tree, Func<Task<CompleteCopy>> round, CancellationToken cancel)

@@ -13,7 +13,8 @@ namespace Pryvd.Operations.Work;
 internal static class StandbyStream
 {
     /// <summary>
-    /// Minimum interval between writes of the last-used timestamp, which limits writes during concurrent standby refreshes.
+    /// Minimum interval between writes of the timestamp that records when the data disk was last in use. This limits disk writes
+    /// during concurrent standby refreshes.
     /// </summary>
     private const long LastUsedIntervalMs = 500;
 
@@ -78,8 +79,8 @@ internal static class StandbyStream
     }
 
     /// <summary>
-    /// Writes the last-used timestamp to the data disk before a standby refresh completes. If a standby's snapshot time is ever
-    /// later than the timestamp on the disk, the disk must hold older data than the standby.
+    /// Records on the data disk when the disk was last in use, before a standby refresh completes. If a standby copy is later
+    /// found to be newer than this timestamp, the disk must have been reverted to older data.
     /// </summary>
     private static void RecordUse(StreamRequest request, long sinceOpeningMs = 0) =>
         request.Context.Session.Context.RecordHomesInUse(
@@ -120,8 +121,8 @@ internal static class StandbyStream
 
         var home = self.Paths.Home(instance);
 
-        // Refuse the request if the local data is lost, because the refresh could overwrite the only standby that contains the
-        // latest writes.
+        // Refuse the request if this node has lost the instance's data. The refresh could otherwise overwrite the standby copy,
+        // which may be the only copy of the latest writes.
         return HomeFolders.FindDataError(assignment, home) is { } lost
             ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : (instance, new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf"));

@@ -1,8 +1,8 @@
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The cluster component that replaces a compose project. The methods report failures by throwing exceptions with a message for
-/// the operator.
+/// The cluster component that replaces a compose project when the project is migrated into the cluster. The methods report
+/// failures by throwing exceptions with a message for the operator.
 /// </summary>
 internal interface ISuccessor
 {
@@ -10,13 +10,13 @@ internal interface ISuccessor
     Task PrepareAsync();
 
     /// <summary>
-    /// Applies the component, and waits until its node has fetched everything needed to start the component except the data.
+    /// Creates the component in the cluster, and waits until its node has fetched everything needed to start it except the data.
     /// </summary>
     Task ApplyAsync();
 
     /// <summary>
-    /// Starts the component immediately. The caller must first clear the marker in the data folder that prevents the instance
-    /// from starting.
+    /// Starts the component immediately. The caller must first clear the flag in the instance's data folder that prevents the
+    /// instance from starting.
     /// </summary>
     Task StartAsync();
 
@@ -24,7 +24,7 @@ internal interface ISuccessor
 
     /// <summary>
     /// Deletes the component if it exists, and waits until none of its processes is running or can start. The caller must first
-    /// mark the data folder so that the instance cannot start.
+    /// set the flag in the instance's data folder that prevents the instance from starting.
     /// </summary>
     /// <returns>False if no daemon is running on this node. The component then remains in the cluster.</returns>
     Task<bool> RemoveAsync();

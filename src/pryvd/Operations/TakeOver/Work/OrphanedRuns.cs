@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Stops an instance's processes that are still running under the guard after the daemon has died. A marker in the instance's
-/// data folder prevents a restarted daemon from starting them again.
+/// Stops an instance's processes that are still running under pryvd's supervisor (the guard process) after the daemon has died. A
+/// flag in the instance's data folder prevents a restarted daemon from starting them again.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class OrphanedRuns(string data, InstanceId instance)
@@ -16,7 +16,7 @@ internal sealed class OrphanedRuns(string data, InstanceId instance)
 
     /// <summary>Stops the processes and waits for them to exit.</summary>
     /// <returns>False if a daemon is running, because it may be starting the instance.</returns>
-    /// <exception cref="DriverException">The guard does not answer.</exception>
+    /// <exception cref="DriverException">pryvd's supervisor (the guard process) does not respond.</exception>
     public async Task<bool> StopAsync()
     {
         if (IsDaemonRunning())

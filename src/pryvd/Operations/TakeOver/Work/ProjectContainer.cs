@@ -92,8 +92,8 @@ internal sealed record ProjectContainer(
     }
 
     /// <summary>
-    /// Returns the settings that a container was created with, under their compose file keys. Named settings have the form
-    /// NAME=VALUE.
+    /// Returns the settings that a container was created with, each under its compose file key. A setting that has its own name,
+    /// such as an environment variable, has the form NAME=VALUE.
     /// </summary>
     public static IEnumerable<(string Key, string Text)> SettingsOf(JsonElement inspected)
     {

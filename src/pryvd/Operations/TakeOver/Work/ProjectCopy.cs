@@ -50,7 +50,8 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
     public void Dispose() => _copies.ForEach(copy => copy.Progress.Dispose());
 
     /// <summary>
-    /// Copies a mount that is a single file. This is done only after the project has stopped writing to the file.
+    /// Copies a mounted file, as opposed to a mounted folder. The file is copied only after the compose project has stopped
+    /// writing to it.
     /// </summary>
     private void CopyFile(ProjectFolder file)
     {

@@ -24,7 +24,9 @@ internal sealed class ProjectEngine(Engine engine)
     public string Path => engine.Path;
 
     /// <summary>Returns the containers of a project and their mounts.</summary>
-    /// <exception cref="WorkException">The project is not running, or cannot be taken over in its current state.</exception>
+    /// <exception cref="WorkException">
+    /// The compose project is not running, or cannot be migrated into the cluster in its current state.
+    /// </exception>
     public (IReadOnlyList<ProjectContainer> Containers, IReadOnlyList<ProjectMount> Mounts) Find(string project)
     {
         var all = List();
@@ -230,8 +232,8 @@ internal sealed class ProjectEngine(Engine engine)
             : null;
 
     /// <summary>
-    /// Resolves a volume to its folder on the host. Some volumes are mounted by the engine only while a container uses them.
-    /// These get an error, because their folder is empty once the containers stop.
+    /// Resolves a volume to its folder on the host. A volume that the engine mounts only while a container uses it is marked with
+    /// an error, because its folder is empty once the containers stop.
     /// </summary>
     private ProjectMount ResolveVolume(ProjectMount mount)
     {

@@ -17,7 +17,8 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
     private const int AnonymousNameLength = 64;
 
     /// <summary>
-    /// Returns the project's folders that the component persists, each with its destination path in the instance's data folder.
+    /// Returns the compose project's folders that the new component stores as persistent data, each with its destination path in
+    /// the instance's data folder.
     /// </summary>
     /// <param name="isFolder">Tests whether a path is a folder.</param>
     /// <exception cref="WorkException">A volume cannot be copied, or the component would not persist it.</exception>
@@ -73,7 +74,9 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
     private static ComponentSpec? PartOf(ComponentSpec spec, ProjectMount mount) =>
         spec.ProcessSpecs.FirstOrDefault(part => spec.Parts.Count == 0 || part.Name == mount.Service);
 
-    /// <summary>Whether the component has the same mount, so that nothing needs copying.</summary>
+    /// <summary>
+    /// Whether the new component mounts the same source as the compose project, so that nothing needs to be copied.
+    /// </summary>
     private static bool IsMounted(ComponentSpec spec, ProjectMount mount) =>
         PartOf(spec, mount)
             ?.Container.GetValueOrDefault(ContainerSettings.Shares, [])

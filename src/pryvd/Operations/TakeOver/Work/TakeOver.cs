@@ -30,8 +30,10 @@ internal sealed class TakeOver(
     /// <summary>
     /// Returns once the instance is healthy. On any failure before that, the project is restored and the exception is rethrown.
     /// </summary>
-    /// <param name="journal">The journal of a take-over that has not started yet.</param>
-    /// <param name="clock">Provides the timestamp for the data folder's marker file.</param>
+    /// <param name="journal">The on-disk progress record of the migration, which must not have started yet.</param>
+    /// <param name="clock">
+    /// Provides the timestamp for the file that identifies the instance's data folder (its marker file).
+    /// </param>
     public async Task RunAsync(TakeOverJournal journal, TimeProvider clock)
     {
         home.RequireFree();
@@ -51,8 +53,8 @@ internal sealed class TakeOver(
             progress("copying the remaining changes");
             await copy(true);
 
-            // Record the new stage in the journal first. The component already exists in the cluster, so the instance may start
-            // as soon as its data folder's marker file allows it.
+            // Record the new stage in the journal before allowing the instance to start. The component already exists in the
+            // cluster, so the instance may start as soon as the flag in its data folder is cleared.
             journal = Advance(journal, TakeOverStage.Starting);
             home.Open();
             await successor.StartAsync();
@@ -70,8 +72,8 @@ internal sealed class TakeOver(
     }
 
     /// <summary>
-    /// Finishes a take-over whose process has died. The take-over is completed if the instance is or becomes healthy. Otherwise
-    /// the compose project is restored.
+    /// Finishes the migration of a compose project after the process that performed it has died. The migration is completed if
+    /// the instance is or becomes healthy. Otherwise the compose project is restored.
     /// </summary>
     public async Task RecoverAsync(TakeOverJournal journal)
     {
@@ -144,8 +146,8 @@ internal sealed class TakeOver(
 
         if (journal.Stage == TakeOverStage.Preparing)
         {
-            // Remove the component last. Restarting the compose project before this was safe, because the component has never
-            // run.
+            // Remove the component only after the compose project has been restarted. This order is safe because the component
+            // has never run.
             await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
 

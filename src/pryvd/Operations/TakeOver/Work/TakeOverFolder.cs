@@ -3,8 +3,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The folder that stores the journal of a compose project take-over. The take-over process holds a file lock, so only one
-/// take-over runs per node. If a journal exists but the lock is free, the process has died and the daemon starts a recovery.
+/// The folder that stores the journal of a take-over, which migrates a running compose project to pryvd. The take-over process
+/// holds a file lock, so only one take-over runs per node. If a journal exists but the lock is free, that process has died and
+/// the daemon starts a recovery.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class TakeOverFolder(string data)
@@ -32,7 +33,9 @@ internal sealed class TakeOverFolder(string data)
         return LockFile.TryAcquire(Lock, out _);
     }
 
-    /// <summary>Whether a take-over journal exists but no process holds the lock.</summary>
+    /// <summary>
+    /// Whether a compose project's migration (take-over) was interrupted: its journal exists, but no process holds the lock.
+    /// </summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public bool IsAbandoned()
     {
@@ -45,7 +48,7 @@ internal sealed class TakeOverFolder(string data)
         return acquired is not null;
     }
 
-    /// <summary>Records that the project was taken over and must not run again.</summary>
+    /// <summary>Records that the compose project was migrated to pryvd, so its original containers must not run again.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void RecordCompleted(TakeOverJournal journal)
     {
@@ -53,12 +56,12 @@ internal sealed class TakeOverFolder(string data)
         journal.Write($"{CompletedFolder}/{Uri.EscapeDataString(journal.Project)}");
     }
 
-    /// <summary>Returns the projects that were taken over and must not run again.</summary>
+    /// <summary>Returns the compose projects that were migrated to pryvd. Their original containers must not run again.</summary>
     /// <exception cref="IOException">A journal cannot be read.</exception>
     public IEnumerable<TakeOverJournal> ListCompleted() =>
         Directory.Exists(CompletedFolder) ? Directory.EnumerateFiles(CompletedFolder).Select(TakeOverJournal.Read) : [];
 
-    /// <summary>Deletes the journal and working files of a finished take-over.</summary>
+    /// <summary>Deletes the journal and temporary files after the migration of a compose project has finished.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void Close()
     {

@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The data folder that a take-over fills for a new instance. The folder's marker file makes the planner place the instance on
-/// this node, and blocks the instance from starting until the data is complete.
+/// The data folder of a new instance, into which a migrated compose project's data is copied. A marker file in the folder makes
+/// the planner place the instance on this node. That file also blocks the instance from starting until the data is complete.
 /// </summary>
 /// <param name="clusterId">The cluster that the node belongs to.</param>
 internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceId instance)
@@ -57,7 +57,8 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
     }
 
     /// <summary>
-    /// Renames the data folder so that the take-over can be retried, preserving any data that the instance wrote.
+    /// Renames the instance's data folder so that the migration of the compose project can be retried. Any data that the instance
+    /// wrote is preserved.
     /// </summary>
     /// <returns>The new path, or null if the folder did not exist.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>

@@ -54,7 +54,7 @@ internal sealed partial record TakeOverJournal(
 
 internal enum TakeOverStage
 {
-    /// <summary>The project is running, and its data is being copied.</summary>
+    /// <summary>The compose project is still running, and its data is being copied.</summary>
     Copying,
 
     /// <summary>
@@ -67,12 +67,14 @@ internal enum TakeOverStage
     Starting,
 
     /// <summary>
-    /// The take-over is being rolled back: the project is running again, and the component may still exist in the cluster.
+    /// The migration is being rolled back. The compose project is running again, and the component that was to replace it may
+    /// still exist in the cluster.
     /// </summary>
     Leaving,
 
     /// <summary>
-    /// The project is still running. The component may already exist in the cluster but is blocked from starting.
+    /// The compose project is still running. The component that will replace it may already exist in the cluster, but is blocked
+    /// from starting.
     /// </summary>
     Preparing,
 }

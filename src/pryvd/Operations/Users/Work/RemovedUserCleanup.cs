@@ -7,8 +7,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Records user removals in the data folder of each running instance, so that any snapshot of the folder shows which removed
-/// users it may contain. Also deletes the data of users who were removed while this node was down.
+/// Records in each running instance's data folder which users have been removed. From this record, pryvd can tell which removed
+/// users a snapshot of the folder may still contain. This class also deletes the data of users who were removed while this node
+/// was down.
 /// </summary>
 internal sealed class RemovedUserCleanup(AgentContext context)
 {
@@ -21,7 +22,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     private readonly Dictionary<InstanceId, long> _userCounts = [];
 
     /// <summary>
-    /// The users and running instances at the last check that found nothing to do. Checks are skipped until this state changes.
+    /// The users and running instances as of the last check that found nothing to do. Further checks are skipped until the users
+    /// or instances change.
     /// </summary>
     private object? _settledState;
 
@@ -76,8 +78,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     }
 
     /// <summary>
-    /// Whether the instance is a primary or follows a serving primary. A serving primary has already deleted removed users, and
-    /// its followers replicate the deletion.
+    /// Whether the instance is a primary, or a follower of a primary that is serving. A serving primary has already deleted the
+    /// data of removed users, and its followers replicate the deletion.
     /// </summary>
     private static bool IsPrimaryOrFollowsServingPrimary(ClusterState state, Assignment assignment) =>
         assignment.Role != InstanceRole.Follower

@@ -110,7 +110,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
             ? throw new WorkException("the user no longer exists")
             : (new UserMove(user.Name, user.Instance, user.Instance, "", IsFinalPass: false), FolderOf(job, "saved"));
 
-        // Remove files left by an earlier attempt or by a job for another user.
+        // Remove files left by an earlier attempt of this job, or by a job for another user.
         CopyStore.Delete(folder);
         using (await context.UserLocks.EnterAsync(move.From, move.User, cancel))
         {
@@ -168,7 +168,10 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         }
     }
 
-    /// <summary>Undoes the import. Only data that came from the backup is deleted.</summary>
+    /// <summary>
+    /// Undoes the import of a backup by importing the user's previous data again. If the user had no data before the restore, the
+    /// imported data is deleted instead.
+    /// </summary>
     private async Task<string> RollBackAsync(Job job, UserMove move, CancellationToken cancel)
     {
         if (File.Exists(PreviousFile(job, move)))

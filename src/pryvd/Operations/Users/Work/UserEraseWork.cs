@@ -119,7 +119,10 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         );
     }
 
-    /// <summary>A single user cannot be removed from log output, so logs are only listed.</summary>
+    /// <summary>
+    /// Lists the logs that may mention the user. The logs are not changed, because one user's entries cannot be removed from
+    /// them.
+    /// </summary>
     private IEnumerable<string> DescribeLogs(WorkRequest request)
     {
         var instances = request.Work.Command.Split(' ');
@@ -146,8 +149,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     }
 
     /// <summary>
-    /// Refreshes the standby so that it no longer contains the user's data. A standby has two directories that are written in
-    /// turn, so two refreshes are needed. Does nothing unless the instance is serving.
+    /// Refreshes an instance's standby copy so that it no longer contains the user's data. A standby has two directories that are
+    /// written in turn, so two refreshes are needed. Does nothing unless the instance is serving.
     /// </summary>
     /// <returns>Whether a standby on this node was fully refreshed.</returns>
     private async Task<bool> RenewStandbyAsync(InstanceId instance, CancellationToken cancel)

@@ -39,7 +39,7 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         }
         catch (OperationCanceledException) when (exportError is not null)
         {
-            // The export's error is thrown below.
+            // Ignore this exception, because the error of the failed export is thrown below.
         }
 
         return exportError is null ? ParseCursor(stdout) : throw exportError;

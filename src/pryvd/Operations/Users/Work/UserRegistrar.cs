@@ -13,8 +13,9 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Registers users that instances on this node have created, as listed by the 'users' hook. Known users are never reassigned, so
-/// one instance cannot claim another instance's users. Removed users who reappear in older data are not registered.
+/// Registers in the cluster the users that instances on this node have created. Each instance lists its users through its 'users'
+/// hook. Known users are never reassigned, so one instance cannot claim another instance's users. A removed user who reappears in
+/// older data is not registered.
 /// </summary>
 internal sealed class UserRegistrar(AgentContext context)
 {
@@ -28,7 +29,7 @@ internal sealed class UserRegistrar(AgentContext context)
     /// </summary>
     private const int NamesPerSecond = 1_000;
 
-    /// <summary>The time of each instance's next listing.</summary>
+    /// <summary>For each instance, the time at which its users are listed next.</summary>
     private readonly Dictionary<InstanceId, long> _due = [];
 
     private readonly Dictionary<InstanceId, string> _lastErrors = [];
@@ -67,7 +68,9 @@ internal sealed class UserRegistrar(AgentContext context)
                 ),
             ];
 
-    /// <summary>A failure is retried at the next poll. Each distinct error is logged once.</summary>
+    /// <summary>
+    /// Registers the new users of one instance. A failure is retried at the next poll, and each distinct error is logged once.
+    /// </summary>
     private async Task TryAsync(Assignment assignment, CancellationToken cancel)
     {
         string? error;
@@ -145,13 +148,15 @@ internal sealed class UserRegistrar(AgentContext context)
         return error;
     }
 
-    /// <summary>Invalid user names are skipped.</summary>
+    /// <summary>
+    /// Whether the name belongs to a user who still has to be registered. Returns false for an invalid user name.
+    /// </summary>
     private bool IsNew(Assignment assignment, string name) =>
         UserName.Parse(name, out _) is { } user
         && context.Session.Store.Users.Get(assignment.Instance.Component, user.Key) is null;
 
     /// <summary>
-    /// Returns the users that were removed after the listing started. The hook may have listed them before their removal.
+    /// Returns the users that were removed after the 'users' hook was started. The hook's output may still include these users.
     /// </summary>
     private HashSet<string> RemovedSince(string position, string component) =>
         State

@@ -65,7 +65,10 @@ internal static class UserStreams
             ? move
             : throw Errors.Conflict($"Job {request.Job.Id} does not move a user to node {request.Caller}.");
 
-    /// <summary>Resolves an operator's export request. Requests from read-only nodes are rejected.</summary>
+    /// <summary>
+    /// Returns the transfer parameters for an operator's request to export a user's data. Requests from read-only nodes are
+    /// rejected.
+    /// </summary>
     private static UserMove ResolveExport(StreamRequest request)
     {
         var (component, key) = request.Opening.Replica.Split('/') is [var first, var second] ? (first, second) : ("", "");
@@ -80,7 +83,8 @@ internal static class UserStreams
     }
 
     /// <summary>
-    /// Resolves a read replica request, and verifies in the cluster state that the replica is assigned to the calling node.
+    /// Returns the transfer parameters for a request to update a read replica. Verifies in the cluster state that the replica is
+    /// assigned to the calling node.
     /// </summary>
     private static UserMove ResolveReplica(StreamRequest request)
     {
