@@ -28,6 +28,7 @@ try
     var socket = await FoundAsync(cluster, "PRYVD_SOCKET=");
     door = Started("ui", "--no-browser", "--socket", socket);
     var page = $"http://{await FoundAsync(door, "http://")}";
+    await CommandAsync("var", "generate", "redis.password", "--socket", socket);
     string[] files = ["tests/picture.yaml", "examples/redis/redis.yaml", "examples/nginx/proxy.yaml"];
     await CommandAsync(["component", "apply", .. files, "--yes", "--socket", socket]);
     await CommandAsync("backup", "setup", $"{data}/backups", "--socket", socket);

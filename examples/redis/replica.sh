@@ -7,9 +7,13 @@ value() { ask info replication | sed -n "s/^$1://p"; }
 
 case "${1:-start}" in
 start)
-    set -- --bind "$PRYVD_BIND" --port "$PRYVD_PORT_REDIS" --dir "$PRYVD_DATA" --protected-mode no --appendonly yes
+    set -- --bind "$PRYVD_BIND" --port "$PRYVD_PORT_REDIS" --dir "$PRYVD_DATA" --appendonly yes
     [ "$PRYVD_ROLE" = primary ] || set -- "$@" --replicaof "$PRYVD_PRIMARY_ADDRESS" "$PRYVD_PRIMARY_PORT_REDIS"
-    exec redis-server "$@"
+    # The password goes through standard input, because every account on the node can see arguments.
+    exec redis-server - "$@" <<END
+requirepass "$REDISCLI_AUTH"
+masterauth "$REDISCLI_AUTH"
+END
     ;;
 ready)
     [ "$(ask ping)" = PONG ]

@@ -5,7 +5,11 @@ namespace Pryvd.Dev;
 /// <summary>An example component.</summary>
 /// <param name="File">Path of the component file.</param>
 /// <param name="Missing">Why the example cannot run on this machine and how to fix that, or empty if it can run.</param>
-internal sealed record DevExample(string Name, string File, string Missing);
+internal sealed record DevExample(string Name, string File, string Missing)
+{
+    /// <summary>The variable that holds the example's password, or null if it needs none.</summary>
+    public string? Password { get; init; }
+}
 
 /// <summary>
 /// Finds the example components next to the sources and applies them to a cluster through the normal command line.
@@ -56,7 +60,10 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
         new([
             Built(folder, "core"),
             Built(folder, "registry"),
-            Installed(folder, "redis", "redis-server", "redis-server"),
+            Installed(folder, "redis", "redis-server", "redis-server") with
+            {
+                Password = "redis.password",
+            },
             Installed(folder, "nginx", "nginx", "nginx-light"),
         ]);
 
@@ -84,30 +91,32 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     /// <summary>Applies one example and returns a result message. A component that already exists is left unchanged.</summary>
     private static async Task<string> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
     {
-        string[] apply =
-        [
-            .. DevNode.SelfCommand,
-            "component",
-            "apply",
-            example.File,
-            "--if-version",
-            "0",
-            "--yes",
-            "--detach",
-            "--socket",
-            node.Socket,
-        ];
-        using var process = Process.Start(
-            new ProcessStartInfo(apply[0], apply[1..]) { RedirectStandardOutput = true, RedirectStandardError = true }
-        )!;
-        var output = process.StandardOutput.ReadToEndAsync(stop);
-        var error = await process.StandardError.ReadToEndAsync(stop);
-        await Task.WhenAll(output, process.WaitForExitAsync(stop));
-        return process.ExitCode switch
+        var (exitCode, error) = example.Password is null
+            ? (0, "")
+            : await RunAsync(node, ["var", "generate", example.Password], stop);
+        if (exitCode == 0)
+        {
+            string[] apply = ["component", "apply", example.File, "--if-version", "0", "--yes", "--detach"];
+            (exitCode, error) = await RunAsync(node, apply, stop);
+        }
+
+        return exitCode switch
         {
             0 => $"{example.Name} is applied",
             Conflict => $"{example.Name} already exists and is left unchanged",
             _ => $"{example.Name} could not be applied: {error.Trim()}",
         };
+    }
+
+    private static async Task<(int ExitCode, string Error)> RunAsync(DevNode node, string[] arguments, CancellationToken stop)
+    {
+        string[] command = [.. DevNode.SelfCommand, .. arguments, "--socket", node.Socket];
+        using var process = Process.Start(
+            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true }
+        )!;
+        var output = process.StandardOutput.ReadToEndAsync(stop);
+        var error = await process.StandardError.ReadToEndAsync(stop);
+        await Task.WhenAll(output, process.WaitForExitAsync(stop));
+        return (process.ExitCode, error);
     }
 }

@@ -78,6 +78,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task R7_a_cache_and_a_proxy_of_the_distribution_are_components_like_any_other()
     {
         await Nodes.FormOneAsync();
+        (await Nodes[0].CliWithInput("hush", "var", "set", "--secret", "redis.password=-")).Ok();
         (await Nodes[0].Cli("component", "apply", Example("redis"), Example("nginx"), "--yes", "--timeout", "50s")).Ok();
 
         var page = await _http.GetStringAsync(new Uri($"http://{await AddressAsync("www.example")}/"));
@@ -130,10 +131,11 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
             redis[0],
             int.Parse(redis[1], System.Globalization.CultureInfo.InvariantCulture)
         );
-        await client.GetStream().WriteAsync("PING\r\n"u8.ToArray());
-        var answer = new byte[7];
-        await client.GetStream().ReadExactlyAsync(answer);
-        Assert.Equal("+PONG\r\n"u8.ToArray(), answer);
+        await client.GetStream().WriteAsync("PING\r\nAUTH hush\r\nPING\r\n"u8.ToArray());
+        using var answers = new StreamReader(client.GetStream());
+        Assert.StartsWith("-NOAUTH", await answers.ReadLineAsync(), StringComparison.Ordinal);
+        Assert.Equal("+OK", await answers.ReadLineAsync());
+        Assert.Equal("+PONG", await answers.ReadLineAsync());
         await Until.Holds(
             "what redis said can be read on any node",
             async () =>

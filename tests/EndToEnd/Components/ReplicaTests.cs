@@ -210,11 +210,12 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>PostgreSQL runs as its own user, which must be able to reach its home, and needs a password.</summary>
+    /// <summary>PostgreSQL runs as its own user, which must be able to reach its home. Both databases need a password.</summary>
     private async Task PrepareAsync()
     {
         File.SetUnixFileMode(Path.GetFullPath(Nodes[0].PathOf("..")), (UnixFileMode)0b111_101_101);
         (await Nodes[0].CliWithInput(Postgres.Password, "var", "set", "--secret", "postgres.password=-")).Ok();
+        (await Nodes[0].CliWithInput(Redis.Password, "var", "set", "--secret", "redis.password=-")).Ok();
     }
 
     public new void Dispose()

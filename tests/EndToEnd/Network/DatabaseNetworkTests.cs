@@ -65,6 +65,7 @@ public sealed class DatabaseNetworkTests(ITestOutputHelper output) : NetworkTest
     {
         await FormAsync();
         (await Nodes[0].CliWithInput("hush", "var", "set", "--secret", "postgres.password=-")).Ok();
+        (await Nodes[0].CliWithInput("hush", "var", "set", "--secret", "redis.password=-")).Ok();
         (await Nodes[0].Cli("node", "cordon", "n4")).Ok();
         string[] files = [Example("postgres/postgres.yaml"), Example("redis/replicated.yaml")];
         (await Nodes[0].Cli(["component", "apply", .. files, "--yes", "--timeout", "90s"])).Ok();

@@ -15,7 +15,7 @@ def scan(host):
     for first in range(1, 65536, 900):
         sockets, poller = {}, select.poll()
         for port in range(first, min(first + 900, 65536)):
-            probe = socket.socket()
+            probe = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET)
             probe.setblocking(False)
             if probe.connect_ex((host, port)) in (0, errno.EINPROGRESS):
                 sockets[probe.fileno()] = probe, port
@@ -76,14 +76,16 @@ def postgres(host):
 
 def redis(host):
     import redis as library
-    pool = library.Redis(host)
+    # A server without a password accepts any password for the user "default".
+    settings = dict(host=host, username="default", password="hush")
+    pool = library.Redis(**settings)
 
     def once():
-        with library.Redis(host, single_connection_client=True) as connection:
+        with library.Redis(**settings, single_connection_client=True) as connection:
             connection.set("key", WORD)
 
     def wait(connected):
-        with library.Redis(host, single_connection_client=True) as connection:
+        with library.Redis(**settings, single_connection_client=True) as connection:
             connection.ping()
             connected()
             connection.blpop("nothing")

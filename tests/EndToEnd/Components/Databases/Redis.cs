@@ -7,6 +7,8 @@ namespace EndToEnd.Components.Databases;
 /// <summary>Redis, whose clients use WAIT to require that a write has reached a follower.</summary>
 internal sealed class Redis : IDatabase
 {
+    public const string Password = "hush";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     public string Component => "store";
@@ -27,11 +29,16 @@ internal sealed class Redis : IDatabase
                 .GetStream()
                 .WriteAsync(
                     Encoding.ASCII.GetBytes(
-                        string.Create(CultureInfo.InvariantCulture, $"SADD numbers {number}\r\nWAIT 1 1000\r\n")
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"AUTH {Password}\r\nSADD numbers {number}\r\nWAIT 1 1000\r\n"
+                        )
                     ),
                     timeout.Token
                 );
-            return await reader.ReadLineAsync(timeout.Token) == ":1" && await reader.ReadLineAsync(timeout.Token) == ":1";
+            return await reader.ReadLineAsync(timeout.Token) == "+OK"
+                && await reader.ReadLineAsync(timeout.Token) == ":1"
+                && await reader.ReadLineAsync(timeout.Token) == ":1";
         }
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException)
         {
@@ -43,7 +50,8 @@ internal sealed class Redis : IDatabase
     {
         using var client = new TcpClient(address, port);
         using var reader = new StreamReader(client.GetStream(), Encoding.ASCII);
-        await client.GetStream().WriteAsync("SMEMBERS numbers\r\n"u8.ToArray());
+        await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"AUTH {Password}\r\nSMEMBERS numbers\r\n"));
+        await reader.ReadLineAsync();
         var count = int.Parse((await reader.ReadLineAsync())![1..], CultureInfo.InvariantCulture);
         var numbers = new HashSet<long>();
         for (var i = 0; i < count; i++)
