@@ -9,7 +9,7 @@ MACHINES = out/machines
 NUMBERS ?= $(abspath $(MACHINES))/numbers
 RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 
-.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-systems e2e-copies reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -115,6 +115,12 @@ e2e-copies: $(if $(MADE),,build needs)
 	sh tests/machines/install.sh
 	CONFIGURATION=$(CONFIGURATION) bash tests/copies.sh $(OUT)/copies $(abspath $(MACHINES))/sid
 
+# Tests the private network on booted machines, with podman, ufw, firewalld and real databases. Requires root.
+e2e-mesh: packages
+	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
+	bash tests/machines/networked.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/networked
+	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_network$(addprefix .,$(ONLY))
+
 # Checks that the same commit produces identical bytes when built in another directory. This needs one additional build.
 reproducible: deb
 	rm -rf $(OUT)/again && git clone -q . $(OUT)/again
@@ -139,7 +145,7 @@ test-rest: needs build
 # and takes several hours.
 test-all:
 	TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run
-	$(MAKE) --no-print-directory e2e-disks e2e-setup e2e-deploy e2e-systems e2e-copies observers MADE=1
+	$(MAKE) --no-print-directory e2e-disks e2e-setup e2e-deploy e2e-mesh e2e-systems e2e-copies observers MADE=1
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace
@@ -151,7 +157,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup systems copies,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else
