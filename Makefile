@@ -23,7 +23,7 @@ lint:
 	dotnet csharpier check .
 
 build:
-	dotnet build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION)
+	dotnet build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION) $(BUILD)
 
 # Runs three daemons and the example services on this machine until Ctrl-C. Builds only the projects needed, without analyzers.
 # make dev ARGS="--nodes 5"
@@ -132,8 +132,9 @@ needs:
 	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then bash tests/install-clients.sh && bash tests/install-lab.sh; \
 	else echo "Not running as root on Debian: tests that need missing third-party programs will be skipped."; fi
 
-# Runs unit, property and scenario tests, the simulator, and one end-to-end test with three real daemons. Takes under ten minutes
-# on two processors.
+# Runs unit, property and scenario tests, the simulator, and one end-to-end test with three real daemons. The analyzers double
+# the build time, so outside CI they run only in 'make build'.
+test: BUILD = $(if $(CI),,-p:RunAnalyzers=false)
 test: build
 	bash tests/run.sh $(CONFIGURATION) quick
 

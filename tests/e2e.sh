@@ -47,7 +47,7 @@ case $1 in
       STANDBY_SEED=0 STANDBY_SEEDS=${SEEDS:-500} run EndToEnd "$(classes StandbyFaultTests Components.StandbyTests)"
     fi
     ;;
-  messages) run EndToEnd "$(classes MessageTests)" ;;
+  messages) run EndToEnd "$(classes MessageTests AlertCatalogTests)" ;;
   backups) run EndToEnd requirement=S5 ;;
   docker)
     # Debian's docker packages are unpacked, not installed.
