@@ -141,6 +141,7 @@ internal static class ReportReader
         || recorded.State.Word() != status.State
         || recorded.Detail != status.Detail
         || recorded.Served.Text != status.Served
+        || recorded.FailedParts != status.FailedParts
         || recorded.SpecVersion != status.SpecVersion
         || recorded.Restart != status.Restart;
 }

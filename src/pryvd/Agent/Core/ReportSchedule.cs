@@ -165,6 +165,7 @@ public sealed record ReportSchedule(
                 ? status.State != recorded.State
                     || status.Detail != recorded.Detail
                     || status.Served != recorded.Served
+                    || status.FailedParts != recorded.FailedParts
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart

@@ -412,8 +412,12 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task ThawAsync(AgentEffect.Thaw thaw)
     {
-        var error = NeedsThaw(thaw.Assignment) ? await _context.Hooks.ThawPendingAsync(thaw.Assignment, _stop) : null;
-        if (error is null)
+        string? error = null;
+        if (NeedsThaw(thaw.Assignment))
+        {
+            error = await _context.Hooks.ThawPendingAsync(thaw.Assignment, _stop);
+        }
+        else
         {
             new PendingThaws(_context.Self.Paths).Delete(thaw.Assignment.Instance.Parent);
         }

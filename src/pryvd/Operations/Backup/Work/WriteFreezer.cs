@@ -78,13 +78,16 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
             return null;
         }
 
-        if (hasHook && await ThawAsync(assignment, cancel) is { } error)
+        if (!hasHook)
+        {
+            _pendingThaws.Delete(assignment.Instance);
+        }
+        else if (await ThawAsync(assignment, cancel) is { } error)
         {
             _failedAt[assignment.Instance] = Stopwatch.GetTimestamp();
             return $"{assignment.Instance} may still refuse writes: {error}. The hook is retried every minute";
         }
 
-        _pendingThaws.Delete(assignment.Instance);
         return null;
     }
 
