@@ -14,13 +14,14 @@ RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarc
 .DEFAULT_GOAL := build
 
 # Formats all C# files. CI runs 'make lint', which fails on a file that is not formatted.
+# The folders are listed because CSharpier would follow the symbolic links in the machine trees below out/ and never finish.
 format:
 	dotnet tool restore >/dev/null
-	dotnet csharpier format .
+	dotnet csharpier format src tests examples
 
 lint:
 	dotnet tool restore >/dev/null
-	dotnet csharpier check .
+	dotnet csharpier check src tests examples
 
 build:
 	dotnet build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION) $(BUILD)
