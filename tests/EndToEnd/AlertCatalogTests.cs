@@ -15,6 +15,86 @@ namespace EndToEnd;
 public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTest(output)
 {
     private const string Idle = "command: [sleep, infinity]";
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    [LabFact("restic")]
+    public async Task V7_alerts_about_components_are_sent_and_resolved()
+    {
+        var plugins = Directory.CreateDirectory(Nodes.Add().PathOf("tags.d"), OwnerOnly).FullName;
+        await File.WriteAllTextAsync($"{plugins}/rack", "#!/bin/sh\nexit 1\n");
+        File.SetUnixFileMode($"{plugins}/rack", OwnerOnly);
+        await Nodes[0].StartAsync("--tag-plugins", plugins);
+        await Nodes.InitAsync();
+        await RunAsync(["var", "set", "mode=good", "title=a", "level=1", .. PatientSettings]);
+        await RunAsync("backup", "setup", Nodes[0].PathOf("backups"), "--schedule", "0 3 1 1 *");
+        await StartComponentsAsync(
+            Component("down", $"command: [sh, -c, '{WaitForFault("down")}; exit 1']\nrestart: {{ last_delay: 2s }}"),
+            Component(
+                "leaky",
+                $"command: [sh, -c, '{WaitForFault("leaky")}; sleep 3; exit 1']\nrestart: {{ last_delay: 500ms, loop_window: 5s }}"
+            ),
+            Component(
+                "sick",
+                $"{Idle}\nchecks: [{{ command: {FailsOn("sick")}, every: 2s, timeout: 30s }}]\nrestart: {{ unhealthy: false }}"
+            ),
+            Component("titled", $"{Idle}\nfiles: [{{ path: a.conf, template: '{{{{ var.title }}}}' }}]"),
+            Component("leveled", $"{Idle}\nenvironment: {{ LEVEL: '${{var.level}}' }}"),
+            Component(
+                "web",
+                $$$"""
+                {{{Idle}}}
+                files:
+                  - path: web.conf
+                    template: '{{ var.mode }}'
+                    on_change: { command: [grep, -q, good, "${PRYVD_FILES}/web.conf"] }
+                """
+            ),
+            Component("updated", Idle),
+            Component("alone", Idle),
+            $"component: nightly\ncommand: {FailsOn("nightly")}\nschedule: '0 3 1 1 *'",
+            Component("saved", $"{Idle}\nhooks: {{ backup: {FailsOn("saved")} }}"),
+            Component("accounts", $"{Idle}\nhooks: {{ users: {FailsOn("accounts")} }}")
+        );
+
+        await FollowAsync(
+            Fault("instance_down", "instance", "down"),
+            Fault("instance_unhealthy", "instance", "sick"),
+            Fault("user_task_failed", "instance", "accounts"),
+            Fault("frequent_crashes", "instance", "leaky", fix: ["component", "restart", "leaky", "--yes", "--detach"]),
+            Fault("run_failed", "run", "nightly", ["component", "trigger", "nightly"], ["component", "trigger", "nightly"]),
+            Fault(
+                "backup_failed",
+                "backup",
+                "saved",
+                ["backup", "create", "saved/0", "--detach"],
+                ["backup", "create", "saved/0", "--detach"]
+            ),
+            new("config_file_outdated", "instance", "instance/titled/0")
+            {
+                Cause = () => RunAsync("var", "delete", "title"),
+                Fix = () => RunAsync("var", "set", "title=b"),
+            },
+            new("instance_cannot_restart", "instance", "instance/leveled/0")
+            {
+                Cause = () => RunAsync("var", "delete", "level"),
+                Fix = () => RunAsync("var", "set", "level=1"),
+            },
+            new("reload_failed", "instance", "instance/web/0")
+            {
+                Cause = () => RunAsync("var", "set", "mode=bad"),
+                Fix = () => RunAsync("var", "set", "mode=good"),
+            },
+            Edit("instance_unplaced", "instance", "component/big", $"{Idle}\nconstraints: [{{ tag: node, is: n9 }}]"),
+            Edit("update_stopped", "update", "component/updated", "command: ['false']\nchecks: [{ command: ['false'] }]"),
+            Edit("standby_missing", "standby", "instance/alone/0", $"{Idle}\nstandby: 1m"),
+            new("tag_plugin_failed", "machine", "node/n1") { Fix = () => Task.Run(() => File.Delete($"{plugins}/rack")) },
+            new("delivery_failed", "message", "receiver/broken")
+            {
+                Cause = () => RunAsync("var", "set", """pryvd.notify.broken={"command": ["/bin/false"]}"""),
+                Fix = () => RunAsync("var", "set", """pryvd.notify.broken={"command": ["/bin/true"]}"""),
+            }
+        );
+    }
 
     [LabFact(LabClock.Library, "mkfs.ext4")]
     public async Task V7_alerts_about_machines_are_sent_and_resolved()
@@ -102,4 +182,36 @@ public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTe
     }
 
     private static string Component(string name, string keys) => $"component: {name}\nupdate: {{ healthy_for: 0s }}\n{keys}";
+
+    private string FaultFile(string component) => Nodes[0].PathOf($"fault-{component}");
+
+    private string FailsOn(string component) => $"[test, '!', -e, {FaultFile(component)}]";
+
+    private string WaitForFault(string component) => $"until test -e {FaultFile(component)}; do sleep 1; done";
+
+    /// <summary>An alert that lasts while the component's fault file exists.</summary>
+    /// <param name="cause">A command that runs into the fault, and may therefore fail.</param>
+    /// <param name="fix">A command that runs after the file is deleted.</param>
+    private ExpectedAlert Fault(string code, string kind, string component, string[]? cause = null, string[]? fix = null) =>
+        new(code, kind, $"instance/{component}/0")
+        {
+            Cause = async () =>
+            {
+                await File.WriteAllTextAsync(FaultFile(component), "");
+                await (cause is null ? Task.CompletedTask : Nodes[0].Cli(cause));
+            },
+            Fix = () =>
+            {
+                File.Delete(FaultFile(component));
+                return fix is null ? Task.CompletedTask : RunAsync(fix);
+            },
+        };
+
+    /// <summary>An alert that a component file causes, and that ends with a working file.</summary>
+    private ExpectedAlert Edit(string code, string kind, string subject, string keys) =>
+        new(code, kind, subject)
+        {
+            Cause = () => ApplyAsync(Component(subject.Split('/')[1], keys), "--detach"),
+            Fix = () => ApplyAsync(Component(subject.Split('/')[1], "command: [sleep, '1000000']"), "--detach"),
+        };
 }
