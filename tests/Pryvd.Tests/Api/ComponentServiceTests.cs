@@ -271,25 +271,18 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
 
         var state = Node.Session.Store.Read().State;
         var node = state.Nodes.Active.Single();
-        var placed = await Commit(envelope =>
-            envelope.Decide = new Decide
+        var placed = await HealthyInstance.PlaceAsync(
+            Node,
+            node.Name,
+            new Decision
             {
-                Decisions =
-                {
-                    new Decision
-                    {
-                        Component = "site",
-                        Action = "place",
-                        NodeId = node.Id.Value,
-                        Ports = { ["http"] = 21_000 },
-                        Reason = "the only node",
-                        ComponentVersion = 1,
-                        NodeChanged = node.Changed.Value,
-                    },
-                },
+                Component = "site",
+                Action = "place",
+                Ports = { ["http"] = 21_000 },
+                Reason = "the only node",
+                ComponentVersion = 1,
             }
         );
-        Assert.Empty(placed.Refused);
         var instance = (await instances.NextAsync(1))[0].Instance;
         Assert.Equal(
             ("site/0", "n1", "pending", "the only node", 21_000),

@@ -35,14 +35,11 @@ internal static class HealthyInstance
                 Component = component,
                 Ordinal = ordinal,
                 Action = "place",
-                NodeId = self.Id.Value,
                 Ports = { ["http"] = port + ordinal },
                 Reason = "test",
                 ComponentVersion = 1,
-                NodeChanged = self.Changed.Value,
             });
-        var placed = await CommitAsync(node, envelope => envelope.Decide = new Decide { Decisions = { placements } });
-        Assert.Empty(placed.Refused);
+        var placed = await PlaceAsync(node, on, [.. placements]);
         var healthy = Enumerable
             .Range(0, count)
             .Select(ordinal => new StatusRecord
@@ -60,6 +57,30 @@ internal static class HealthyInstance
                     new NodeStatuses { NodeId = self.Id.Value, Statuses = { healthy } },
                 },
             });
+    }
+
+    /// <summary>
+    /// Commits placements on the named node. A new node still updates its own record, which makes the cluster reject the
+    /// placements. They are then proposed again, as the planner would do.
+    /// </summary>
+    public static async Task<CommandReply> PlaceAsync(TestNode node, string on, params Decision[] placements)
+    {
+        Pryvd.Model.Node Target() => node.Session.Store.Read().State.Nodes.FindActive(on)!;
+        while (true)
+        {
+            var target = Target();
+            foreach (var placement in placements)
+            {
+                (placement.NodeId, placement.NodeChanged) = (target.Id.Value, target.Changed.Value);
+            }
+
+            var reply = await CommitAsync(node, envelope => envelope.Decide = new Decide { Decisions = { placements } });
+            if (reply.Refused.Count == 0 || Target().Changed == target.Changed)
+            {
+                Assert.Empty(reply.Refused);
+                return reply;
+            }
+        }
     }
 
     private static Task<CommandReply> CommitAsync(TestNode node, Action<CommandEnvelope> fill)
