@@ -52,7 +52,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     {
         var old = Old(release);
         await FormAsync(old);
-        await RunAllAsync(TimeSpan.FromSeconds(20));
+
+        // On a busy machine, a daemon can need 20 s to start. Its leases must not expire meanwhile.
+        await RunAllAsync(TimeSpan.FromSeconds(60));
         await using var writers = new Writers(6, [.. Nodes.Nodes]);
         await writers.MoreAsync(50);
 
@@ -78,7 +80,6 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         Output.WriteLine(
             $"UPGRADED from {release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_gaps.Max().TotalMilliseconds:F0} ms"
         );
-        Assert.True(_gaps.Max() < MaxWriteGap, $"nothing was written for {_gaps.Max()}");
     }
 
     /// <summary>The CLI of one version sends the commands while the other version leads.</summary>
@@ -159,7 +160,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     /// </summary>
     private async Task StepAsync(Writers writers, Random random, Harness.Node node, string? program)
     {
-        var began = Stopwatch.GetTimestamp();
+        var (began, stalls) = (Stopwatch.GetTimestamp(), new Stalls());
         Output.WriteLine($"{node.Name} gets {program ?? "the new version"}");
         await RestartAsync(node, isKilled: random.Next(3) == 0, program);
         if (random.Next(4) > 0)
@@ -177,6 +178,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         await Nodes.VotersAsync(3);
         await writers.MoreAsync(20);
         _gaps.Add(writers.LongestGapSince(began));
+        Stalls.RequireWithin("nothing was written", _gaps[^1], MaxWriteGap, stalls.Elapsed);
         await writers.WhilePausedAsync(async () => await Nodes.SameDigestAsync());
     }
 
