@@ -1,12 +1,13 @@
 """totals.py FOLDER FAILED: prints the failures, the slowest tests and a line of totals for all test results in FOLDER."""
 import datetime, glob, html, json, os, re, sys
 passed = failed = skipped = 0
-slow, runs = [], []
+slow, runs, failures = [], [], []
 for path in sorted(glob.glob(sys.argv[1] + "/*.trx")):
     report = open(path, encoding="utf-8-sig").read()
     for result in re.findall(r'<UnitTestResult [^>]*outcome="Failed".*?</UnitTestResult>', report, re.S):
         why = re.search(r"<Message>(.*?)</Message>", result, re.S)
-        print("FAILED", html.unescape(re.search(r'testName="([^"]*)"', result).group(1)))
+        failures.append(html.unescape(re.search(r'testName="([^"]*)"', result).group(1)))
+        print("FAILED", failures[-1])
         print("      ", html.unescape(why.group(1))[:1000].replace("\n", "\n       ") if why else "(no message)")
     for result in re.findall(r"<UnitTestResult [^>]*>", report):
         name, took = (re.search(rf'\b{what}="([^"]*)"', result) for what in ("testName", "duration"))
@@ -23,10 +24,14 @@ for path in sorted(glob.glob(sys.argv[1] + "/*.trx")):
 for path in glob.glob(sys.argv[1] + "/*.numbers"):
     numbers = json.load(open(path))
     for name, why in numbers["failures"]:
+        failures.append(name)
         print("FAILED", name + "\n       " + why.replace("\n", "\n       "))
     passed, failed, skipped = passed + numbers["passed"], failed + numbers["failed"], skipped + numbers["skipped"]
 for seconds, name in sorted(runs, reverse=True)[:10] + sorted(slow, reverse=True)[:10]:
     print(f"{seconds:7.1f} s  {name[:150]}")
+# The names are repeated, because CI keeps only the end of a long log.
+for name in failures:
+    print("FAILED", name[:150])
 if sys.argv[2] == "1" and failed == 0:
     failed = 1  # A crashed test host reports no failures.
 print(f"{passed} passed, {failed} failed, {skipped} skipped")
