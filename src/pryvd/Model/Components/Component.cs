@@ -27,7 +27,7 @@ public sealed record Component
     /// <summary>The component is being deleted: its instances are stopped and removed, and then this record is removed.</summary>
     public required bool Deleting { get; init; }
 
-    /// <summary>What happens to the component's data after the component is deleted.</summary>
+    /// <summary>The retention policy that applies to the component's data once the component is deleted.</summary>
     public DataRetention DataRetention { get; init; } = DataRetention.Stays;
 
     /// <summary>Index of the command that purged all of the component's earlier data, or 0.</summary>
