@@ -12,14 +12,23 @@ internal static class InstanceDrift
     /// <summary>The description of an instance that is not assigned to a node.</summary>
     public const string NoNode = "has no node yet";
 
+    private const string AwaitsRemoval = "is waiting to be removed";
+
     /// <param name="shown">The instance as the API shows it.</param>
     /// <returns>Empty if the instance is in its desired state. An instance that should stop differs until it has stopped, unless
     /// its state is unknown.</returns>
     public static string Describe(ClusterState state, Assignment assignment, Pryv.V1.Instance shown)
     {
-        if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { Deleting: false } component)
+        if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component)
         {
             return "";
+        }
+
+        if (component.Deleting)
+        {
+            // When a service goes back to one node, the change is complete only after its copies on other nodes are gone.
+            var isSurplusCopy = state.Running.Components.GetValueOrDefault(component.Spec.Owner) is { Deleting: false };
+            return isSurplusCopy && shown.State != ComponentMessages.Unknown ? AwaitsRemoval : "";
         }
 
         if (component.Stopped)
@@ -44,7 +53,7 @@ internal static class InstanceDrift
         var isScheduled = shown.State == ComponentMessages.Scheduled;
         if (!component.Spec.Has(assignment.Instance))
         {
-            return "is waiting to be removed";
+            return AwaitsRemoval;
         }
 
         // A scheduled instance that is currently running does not count as outdated, because it switches to the new version at

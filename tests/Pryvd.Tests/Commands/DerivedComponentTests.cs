@@ -129,6 +129,25 @@ public sealed class DerivedComponentTests
     }
 
     [Fact]
+    public void Going_back_to_one_node_is_complete_only_when_the_copies_are_gone()
+    {
+        IEnumerable<string> Awaited() =>
+            ComponentMessages
+                .ToProto(_records.State, Shop)
+                .Instances.Where(instance => instance.Missing == "is waiting to be removed")
+                .Select(instance => instance.Id);
+        Grow();
+        Put(SpreadPartsTests.Shop(1, "2"));
+        Step(Shop, "finish");
+        Assert.Equal(["shop.web/0", "shop.web/1"], Awaited());
+
+        Remove("shop.web", 0, "id2");
+        Remove("shop.web", 1, "id3");
+
+        Assert.Empty(Awaited());
+    }
+
+    [Fact]
     public void A_deleted_component_is_gone_only_when_its_copies_are()
     {
         Grow();
