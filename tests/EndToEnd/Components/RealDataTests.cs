@@ -56,7 +56,7 @@ public sealed class RealDataTests(ITestOutputHelper output) : ClusterTest(output
         NodeProcesses.KillAll(first);
 
         using var standby = JsonDocument.Parse(await File.ReadAllBytesAsync($"{copies}/0.standby/whole"));
-        await RequireAsync(kind, $"{copies}/0{CopyPolicy.HistorySuffix}{HistoryMs(copies)}", written);
+        await RequireAsync(kind, NewestHistory(copies), written);
         await RequireAsync(kind, clone, beforeClone);
         await RequireAsync(kind, $"{copies}/0.standby/{standby.RootElement.GetProperty("Tree")}", written);
     }
@@ -82,15 +82,15 @@ public sealed class RealDataTests(ITestOutputHelper output) : ClusterTest(output
 
     private static int Acknowledged(string home) => File.Exists($"{home}/acked") ? File.ReadAllLines($"{home}/acked").Length : 0;
 
+    /// <summary>The folder of the newest history snapshot, or an empty string.</summary>
+    private static string NewestHistory(string copies) =>
+        (Directory.Exists(copies) ? Directory.GetDirectories(copies, $"0{CopyPolicy.HistorySuffix}*") : [])
+            .Order(StringComparer.Ordinal)
+            .LastOrDefault("");
+
     /// <summary>The time of the newest history snapshot, or 0.</summary>
-    private static long HistoryMs(string copies)
-    {
-        var (folder, prefix) = (new DirectoryInfo(copies), $"0{CopyPolicy.HistorySuffix}");
-        return (folder.Exists ? folder.GetDirectories($"{prefix}*") : [])
-            .Select(snapshot => long.Parse(snapshot.Name[prefix.Length..], CultureInfo.InvariantCulture))
-            .DefaultIfEmpty()
-            .Max();
-    }
+    private static long HistoryMs(string copies) =>
+        NewestHistory(copies).Split('-') is [.., var earliest, _] ? long.Parse(earliest, CultureInfo.InvariantCulture) : 0;
 
     private async Task RequireAsync(string kind, string folder, int written)
     {

@@ -51,6 +51,18 @@ public sealed class PointInTimeTests
         Assert.Equal(expected, PointInTime.Choose(PointInTime.Candidates(copies, []), "db/0", timeMs, replacedMs)?.TimeMs);
     }
 
+    [Theory]
+    [InlineData(209, 100)]
+    [InlineData(210, 200)]
+    public void A_snapshot_that_may_contain_a_later_write_is_not_chosen(long timeMs, long expected)
+    {
+        var slow = Copy("history", 200);
+        slow.LatestTimeMs = 210;
+        var candidates = PointInTime.Candidates([Copy("history", 100), slow], []);
+
+        Assert.Equal(expected, PointInTime.Choose(candidates, "db/0", timeMs, replacedMs: 0)?.TimeMs);
+    }
+
     private static CopyInfo Copy(string role, long timeMs) =>
         new()
         {

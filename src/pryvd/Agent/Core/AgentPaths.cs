@@ -77,10 +77,10 @@ public sealed record AgentPaths(string Data)
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
     /// <summary>
-    /// Path of the standby snapshot that was taken at the given time. The time is cluster time in milliseconds.
+    /// Path of a standby snapshot that was taken between the two times, which are cluster times in milliseconds.
     /// </summary>
-    public string History(InstanceId instance, long timeMs) =>
-        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyPolicy.HistorySuffix}{timeMs}");
+    public string History(InstanceId instance, long earliestMs, long latestMs) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyPolicy.HistorySuffix}{earliestMs}-{latestMs}");
 
     /// <summary>The folder in which the source node retains an instance's old data after a job has moved the instance.</summary>
     public string MovedAway(InstanceId instance, long job) =>

@@ -54,20 +54,20 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         }
 
         var copy = orphan with { Reason = CopyReason.None };
-        var hasNumber = long.TryParse(
-            name.Groups["number"].Value,
-            NumberStyles.None,
-            CultureInfo.InvariantCulture,
-            out var number
-        );
+        var hasNumber = TryParseNumber(name.Groups["number"].Value, out var number);
         return (name.Groups["suffix"].Value, hasNumber) switch
         {
             ("", false) => copy with { Role = CopyRole.Home },
             (AgentPaths.StandbySuffix, false) => copy with { Role = CopyRole.Standby },
             (AgentPaths.StagingSuffix or AgentPaths.CopyingSuffix, true) => copy with { Role = CopyRole.Staging, Job = number },
-            (CopyPolicy.HistorySuffix, true) => copy with { Role = CopyRole.History, TimeMs = number },
             (AgentPaths.MovedSuffix, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Moved, Job = number },
             (AgentPaths.RetiredSuffix, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Replaced },
+            (var suffix, true) when TryParseHistorySuffix(suffix, out var earliestMs) => copy with
+            {
+                Role = CopyRole.History,
+                TimeMs = earliestMs,
+                LatestTimeMs = number,
+            },
             _ => orphan,
         };
     }
@@ -117,6 +117,18 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
 
         var timeMs = copy.TimeMs == 0 && copy.IsComplete ? Math.Min(usage.LastWriteMs, nowMs) : copy.TimeMs;
         return copy with { Bytes = usage.Bytes, TimeMs = timeMs };
+    }
+
+    private static bool TryParseNumber(ReadOnlySpan<char> text, out long number) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+
+    /// <summary>Parses a suffix such as <c>.history-1000-</c>, which comes before the last number of a folder name.</summary>
+    private static bool TryParseHistorySuffix(string suffix, out long earliestMs)
+    {
+        earliestMs = 0;
+        return suffix.StartsWith(CopyPolicy.HistorySuffix, StringComparison.Ordinal)
+            && suffix.AsSpan(CopyPolicy.HistorySuffix.Length) is [.. var number, '-']
+            && TryParseNumber(number, out earliestMs);
     }
 
     private static string[] Subfolders(string folder) => Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];

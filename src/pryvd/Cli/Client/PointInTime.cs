@@ -7,7 +7,11 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Cli.Client;
 
 /// <summary>The source from which an instance will be restored: either a copy of its data on a node, or a backup.</summary>
-internal sealed record ChosenCopy(string Instance, long TimeMs, CopyInfo? OnNode, StoredBackup? Backup);
+internal sealed record ChosenCopy(string Instance, long TimeMs, CopyInfo? OnNode, StoredBackup? Backup)
+{
+    /// <summary>The time after which the copy certainly contains no write.</summary>
+    public long LatestTimeMs => Math.Max(TimeMs, OnNode?.LatestTimeMs ?? 0);
+}
 
 /// <summary>
 /// Finds the newest data of each instance that is not later than a given time. Both the copies on the nodes and the backups are
@@ -72,13 +76,13 @@ internal sealed class PointInTime(Call call)
         ];
 
     /// <summary>
-    /// Returns the newest copy of the instance's data that is not later than the requested time. If an operator replaced the data
-    /// before that time, copies from before the replacement are skipped.
+    /// Returns the newest copy of the instance's data that contains no write from after the requested time. If an operator
+    /// replaced the data before that time, copies from before the replacement are skipped.
     /// </summary>
     /// <param name="replacedMs">When the instance's data was last replaced, or 0.</param>
     public static ChosenCopy? Choose(IEnumerable<ChosenCopy> candidates, string instance, long timeMs, long replacedMs) =>
         candidates
-            .Where(copy => copy.Instance == instance && copy.TimeMs <= timeMs)
+            .Where(copy => copy.Instance == instance && copy.LatestTimeMs <= timeMs)
             .Where(copy => replacedMs > timeMs || copy.TimeMs >= replacedMs)
             .MaxBy(copy => copy.TimeMs);
 
@@ -107,7 +111,7 @@ internal sealed class PointInTime(Call call)
         var reason = oldest switch
         {
             null => "The instance has no history and no backup.",
-            _ when oldest.TimeMs > timeMs => $"The oldest copy is from {call.Output.Time(oldest.TimeMs)}.",
+            _ when oldest.LatestTimeMs > timeMs => $"The oldest copy is from {call.Output.Time(oldest.LatestTimeMs)}.",
             _ => $"The instance's data was replaced at {call.Output.Time(reply.ReplacedMs[instance])}, after the last copy "
                 + "was made.",
         };

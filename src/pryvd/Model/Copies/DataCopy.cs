@@ -62,8 +62,13 @@ public sealed record DataCopy
     /// </summary>
     public long Lineage { get; init; }
 
-    /// <summary>The point in time that the data represents. 0 if unknown.</summary>
+    /// <summary>The point in time that the data represents: it contains all earlier writes. 0 if unknown.</summary>
     public long TimeMs { get; init; }
+
+    /// <summary>
+    /// For a history snapshot, the time by which it had certainly been taken: it contains no later write. 0 for other copies.
+    /// </summary>
+    public long LatestTimeMs { get; init; }
 
     /// <summary>The folder's size in bytes, or null if it was not measured.</summary>
     public long? Bytes { get; init; }

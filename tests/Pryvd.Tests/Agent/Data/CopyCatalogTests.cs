@@ -37,6 +37,9 @@ public sealed class CopyCatalogTests : IDisposable
     [InlineData("core/0.standby2", CopyRole.Orphaned, "core/0", 0)]
     [InlineData("core/0.purged-by-me", CopyRole.Orphaned, "core/0", 0)]
     [InlineData("core/0.moved-99999999999999999999", CopyRole.Orphaned, "core/0", 0)]
+    [InlineData("core/0.history-100-200", CopyRole.History, "core/0", 0)]
+    [InlineData("core/0.history-100", CopyRole.Orphaned, "core/0", 0)]
+    [InlineData("core/0.history-old-200", CopyRole.Orphaned, "core/0", 0)]
     [InlineData("core/old", CopyRole.Orphaned, "", 0)]
     [InlineData("My Files/0", CopyRole.Orphaned, "", 0)]
     public void The_name_of_a_folder_gives_its_role(string folder, CopyRole role, string instance, long job)

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
@@ -24,9 +23,9 @@ internal sealed class StandbyHistory(AgentContext context)
     private const long IdleIntervalMs = 3_600_000;
 
     /// <summary>
-    /// The time of the last snapshot of each standby copy that has not changed since that snapshot, by instance.
+    /// The last snapshot of each standby copy that has not changed since that snapshot, by instance.
     /// </summary>
-    private readonly ConcurrentDictionary<InstanceId, long> _upToDate = new();
+    private readonly ConcurrentDictionary<InstanceId, (long TimeMs, string Folder)> _upToDate = new();
 
     private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
 
@@ -74,14 +73,15 @@ internal sealed class StandbyHistory(AgentContext context)
     /// <summary>Returns the time of the oldest snapshot, or 0 if there is none or the folder cannot be read.</summary>
     public long OldestMs(InstanceId instance)
     {
-        var prefix = context.Self.Paths.Home(instance) + CopyPolicy.HistorySuffix;
+        var paths = context.Self.Paths;
+        var prefix = paths.Home(instance) + CopyPolicy.HistorySuffix;
         try
         {
             return Directory
                 .EnumerateDirectories(Path.GetDirectoryName(prefix)!, $"{Path.GetFileName(prefix)}*")
-                .Select(folder => folder[(folder.LastIndexOf('-') + 1)..])
-                .Select(time => long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var ms) ? ms : 0)
-                .Where(ms => Directory.Exists(context.Self.Paths.History(instance, ms)))
+                .Select(folder => CopyCatalog.Classify(context.Self.Node, Path.GetRelativePath(paths.Homes, folder)))
+                .Where(copy => copy.Role == CopyRole.History)
+                .Select(copy => copy.TimeMs)
                 .DefaultIfEmpty()
                 .Min();
         }
@@ -93,15 +93,13 @@ internal sealed class StandbyHistory(AgentContext context)
 
     private bool IsDue(InstanceId instance, long timeMs)
     {
-        var paths = context.Self.Paths;
         var isCovered =
-            _upToDate.TryGetValue(instance, out var lastMs)
-            && timeMs - lastMs < IdleIntervalMs
-            && Directory.Exists(paths.History(instance, lastMs));
+            _upToDate.TryGetValue(instance, out var last)
+            && timeMs - last.TimeMs < IdleIntervalMs
+            && Directory.Exists(last.Folder);
         return !isCovered
-            && !Directory.Exists(paths.History(instance, timeMs))
             && CopyPolicy.HistoryMs(context.Session.Store.Read().State) > 0
-            && !CopyRetention.IsShortForHistory(paths);
+            && !CopyRetention.IsShortForHistory(context.Self.Paths);
     }
 
     /// <summary>
@@ -109,6 +107,10 @@ internal sealed class StandbyHistory(AgentContext context)
     /// </summary>
     private async Task SnapshotAsync(InstanceId instance, StandbyFolder standby, CompleteCopy complete, CancellationToken cancel)
     {
+        // The recorded time of a standby is the earliest time at which its data can have been read. The standby sync has just
+        // ended, so the present is the latest such time.
+        var latestMs = Math.Max(complete.MomentMs, context.Session.Time.NowMs);
+        var folder = context.Self.Paths.History(instance, complete.MomentMs, latestMs);
         var (tree, unfinished) = (standby.TreeOf(complete.Tree), $"{standby.Work}/history");
         await Task.Run(() => CopyStore.Delete(unfinished), cancel);
         if (!await LocalCopy.TryShareAsync(context.Driver, tree, unfinished, cancel))
@@ -122,7 +124,7 @@ internal sealed class StandbyHistory(AgentContext context)
         }
 
         await Task.Run(() => DurableFile.FlushAll(unfinished), cancel);
-        CopyStore.Rename(unfinished, context.Self.Paths.History(instance, complete.MomentMs));
-        _upToDate[instance] = complete.MomentMs;
+        CopyStore.Rename(unfinished, folder);
+        _upToDate[instance] = (complete.MomentMs, folder);
     }
 }
