@@ -248,9 +248,9 @@ class Firewalls(WithClients):
         for machine in site.machines:
             self.assertNotIn("restoring them", machine.log())
 
-        ufw.sh("ufw insert 1 deny 7411/udp; ufw insert 1 deny out 7411/udp; conntrack -F")
+        ufw.sh("ufw delete allow 7411/udp; ufw deny out 7411/udp; conntrack -D -p udp")
         self.assertIn("drops UDP port 7411", ufw.pryvd("network", "status", code=1).stderr)
-        ufw.sh("ufw delete deny 7411/udp; ufw delete deny out 7411/udp")
+        ufw.sh("ufw delete deny out 7411/udp; ufw allow 7411/udp")
         self.served()
 
         ufw.run("dpkg", "--purge", "pryvd")
