@@ -133,13 +133,14 @@ needs:
 	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then bash tests/install-clients.sh && bash tests/install-lab.sh; \
 	else echo "Not running as root on Debian: tests that need missing third-party programs will be skipped."; fi
 
-# Runs unit, property and scenario tests, the simulator, and one end-to-end test with three real daemons. The analyzers double
+# Runs the quick unit, property and simulator tests, and one end-to-end test with three real daemons. The analyzers double
 # the build time, so outside CI they run only in 'make build'.
 test: BUILD = $(if $(CI),,-p:RunAnalyzers=false)
 test: build
 	bash tests/run.sh $(CONFIGURATION) quick
 
-# Runs all other tests: containers, planted bugs (mutation tests), backups, and fault injection on real daemons and machines.
+# Runs all other tests: slow properties and simulations, containers, planted bugs (mutation tests), backups, and fault injection
+# on real daemons and machines.
 test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 

@@ -391,6 +391,7 @@ public sealed class VerbTests
     }
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Import_takes_whatever_export_wrote_in_as_many_steps_as_it_needs(bool stops)

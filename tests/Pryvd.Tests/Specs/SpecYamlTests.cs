@@ -63,6 +63,7 @@ public sealed class SpecYamlTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void A_spec_with_parts_survives_export_and_apply()
     {
         var valid = 0;

@@ -12,6 +12,7 @@ public sealed class DeterminismTests
     private static readonly StoreOptions FewRequests = new() { ReplyRetentionEntries = 40, CheckpointBytes = 100_000 };
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -47,6 +48,7 @@ public sealed class DeterminismTests
     /// be merged into the rows already read.
     /// </summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public void Pruning_does_not_depend_on_how_much_has_been_flushed()
     {
         const int RetainedRequests = 5_000;

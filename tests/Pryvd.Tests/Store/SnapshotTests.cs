@@ -40,6 +40,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void A_snapshot_is_consistent_during_concurrent_writes()
     {
         using var store = Filled(source, 1);

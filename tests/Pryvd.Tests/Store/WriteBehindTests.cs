@@ -18,6 +18,7 @@ public sealed class WriteBehindTests : IDisposable
     public void Dispose() => folder.Dispose();
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

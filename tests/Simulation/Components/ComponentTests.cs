@@ -15,6 +15,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
     private const int DeadMs = 5_000;
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Components_are_never_run_twice_and_recover()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");

@@ -96,6 +96,7 @@ public sealed class JobTests
     }
 
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(StepsOfRoll))]
     public void R12_a_roll_reboots_each_machine_once_whichever_leader_dies_at_which_step(string step)
     {

@@ -28,6 +28,7 @@ public sealed class MoveTests
     public static TheoryData<string> ReversibleSteps => [.. MoveSteps.Where(step => !step.IsFinal).Select(step => step.Name)];
 
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(Deaths))]
     public void Moves_keep_every_write_in_one_home_whoever_dies(string step, string who) =>
         ForEachSeed(
@@ -160,6 +161,7 @@ public sealed class MoveTests
 
     /// <summary>Invariant 7: the instance is leased, and the old run has certainly ended before the new one starts.</summary>
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData("nobody")]
     [InlineData("leader")]
     [InlineData("source")]

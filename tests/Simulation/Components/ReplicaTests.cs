@@ -30,6 +30,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
 
     /// <summary>SIM_COMPONENT_SEEDS sets the number of seeds; SIM_COMPONENT_SEED runs a single seed and shows its log.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public void Copies_never_have_two_primaries_and_have_one_again()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");
@@ -147,6 +148,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
 
     /// <summary>H3, R9: the job completes or is rolled back, and there is one primary in the end.</summary>
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(Deaths))]
     public void A_switchover_leaves_one_primary_whoever_dies_at_whichever_step(string step, string who)
     {
@@ -300,6 +302,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
 
     /// <summary>S5: the primary gets the data of a backup, and its followers start empty.</summary>
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(DeathsInRestore))]
     public void A_restore_leaves_one_primary_whoever_dies_at_whichever_step(string step, string who)
     {

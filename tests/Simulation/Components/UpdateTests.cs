@@ -11,6 +11,7 @@ public sealed class UpdateTests
     private const int MaxSteps = 24;
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData("--new")]
     [InlineData(ComponentRun.Unhealthy)]
     [InlineData(ComponentRun.Unverified)]

@@ -16,6 +16,7 @@ public sealed class UpgradeTests
     private const int Seeds = 20;
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData(CommandVersions.Fourth)]
     [InlineData(CommandVersions.Third)]
     [InlineData(CommandVersions.Second)]

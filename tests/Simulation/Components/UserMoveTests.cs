@@ -21,6 +21,7 @@ public sealed class UserMoveTests
         select new object[] { step.Name, who };
 
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(Deaths))]
     public void Moves_keep_every_event_of_a_user_in_one_instance_whoever_dies(string step, string who)
     {

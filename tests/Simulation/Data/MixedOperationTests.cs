@@ -44,6 +44,7 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
     ];
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Mixed_operations_keep_the_data_rules_and_the_cluster_heals()
     {
         var only = Setting("SIM_DATA_SEED");

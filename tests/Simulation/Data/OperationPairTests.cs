@@ -20,6 +20,7 @@ public sealed class OperationPairTests(ITestOutputHelper output)
     public static TheoryData<string> Operations => [.. DataOperations.All.Select(operation => operation.Name)];
 
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(Operations))]
     public void Any_operation_may_start_at_any_step_of(string first)
     {

@@ -35,6 +35,7 @@ public sealed class ObserverTreeTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]

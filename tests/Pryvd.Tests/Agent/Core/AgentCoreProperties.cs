@@ -14,6 +14,7 @@ public sealed class AgentCoreProperties
     private static readonly InstanceId[] Instances = [new("core", 0), new("core", 1), new("cache", 0)];
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void The_agent_never_runs_an_instance_twice_follows_the_newest_assignment_and_converges() =>
         Prop.ForAll(Gen.Two(Gen.Choose(0, 10_000)).ArrayOf(120).ToArbitrary(), choices =>
             {

@@ -36,6 +36,7 @@ public sealed class StandInTests
     private InstanceStatus Recorded => _world.State().Recorded[Web].Parent!;
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void The_route_leads_to_a_running_process_even_if_the_daemon_restarts_at_any_moment()
     {
         for (var restartAtMs = 0; restartAtMs < 16_000; restartAtMs += 700)
@@ -158,6 +159,7 @@ public sealed class StandInTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void A_rollback_at_any_moment_leaves_no_gap()
     {
         for (var rollbackAtMs = 0; rollbackAtMs < 16_000; rollbackAtMs += 700)

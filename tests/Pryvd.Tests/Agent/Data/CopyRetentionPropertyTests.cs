@@ -23,6 +23,7 @@ public sealed class CopyRetentionPropertyTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 25)];
 
     [Theory]
+    [Trait("Length", "Slow")]
     [MemberData(nameof(Seeds))]
     public void Every_folder_is_listed_the_last_good_copy_survives_and_all_others_expire(int seed)
     {

@@ -29,6 +29,7 @@ public sealed class ChangingTreeTests : IAsyncLifetime
     private readonly GuardLab _lab = new();
 
     [ProgramFact("rsync", asRoot: true)]
+    [Trait("Length", "Slow")]
     [Trait("requirement", "S1")]
     public async Task S1_a_copy_equals_the_home_as_it_was_when_its_program_exited()
     {

@@ -28,6 +28,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     private readonly GuardLab _lab = new();
 
     [ProgramFact("rsync", asRoot: true)]
+    [Trait("Length", "Slow")]
     [Trait("requirement", "S8")]
     public async Task S8_the_complete_copy_is_a_consistent_snapshot_even_when_rounds_are_interrupted()
     {

@@ -9,6 +9,7 @@ public sealed class UserLifecycleTests
     private const int Steps = 150;
 
     [Theory]
+    [Trait("Length", "Slow")]
     [InlineData(6)]
     [InlineData(11)]
     [InlineData(22)]

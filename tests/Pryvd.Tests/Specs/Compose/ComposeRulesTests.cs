@@ -14,6 +14,7 @@ public sealed class ComposeRulesTests
     private const int ProjectsComparedWithCompose = 25;
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Any_project_is_imported_as_the_specification_reads_it()
     {
         for (var seed = 0; seed < Projects; seed++)

@@ -42,6 +42,7 @@ public sealed class ProjectEditTests
     private static readonly string[] Subfolders = ["", "/sub", "/x/sub"];
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Each_service_sees_its_files_after_any_edit()
     {
         var (applied, stopped) = (0, 0);
