@@ -90,6 +90,30 @@ public sealed class DataHistoryTests
         Assert.Contains(change.Instances, decision => decision.Action == JobDecision.Replace);
     }
 
+    [Theory]
+    [InlineData(WorkState.Done, true)]
+    [InlineData(WorkState.Failed, false)]
+    public void Undoing_a_restore_starts_a_new_lineage_if_the_data_had_been_replaced(WorkState put, bool isNewLineage)
+    {
+        JobChange Finish(Job job, string step, WorkState result)
+        {
+            var work = new JobWork
+            {
+                Id = "w",
+                Node = CurrentAssignment.Node,
+                Action = JobWork.Put,
+            };
+            var input = Input(null) with { ResultOf = _ => new WorkResult("w", result, "") };
+            return JobRules.Next(job with { Step = step, Work = work }, input)!;
+        }
+
+        var restored = Finish(RestoreJob.Create([Db], "0123456789abcdef", isTest: false), "put", put);
+        var undone = Finish(restored.Job, "put-back", WorkState.Done);
+
+        Assert.Equal(JobState.Failed, undone.Job.State);
+        Assert.Equal(isNewLineage, undone.Instances.Any(decision => decision.Action == JobDecision.Replace));
+    }
+
     [Fact]
     public void A_copy_from_an_earlier_term_of_the_same_node_is_stale()
     {

@@ -192,7 +192,7 @@ public static class JobRules
                 },
                 []
             ),
-            StepOutcome.Fail => new JobChange(next with { State = JobState.Failed, Message = result.Message, Work = null }, []),
+            StepOutcome.Fail => Change(next with { State = JobState.Failed, Message = result.Message, Work = null }, result),
             _ => ChangeIfDifferent(next, result),
         };
     }

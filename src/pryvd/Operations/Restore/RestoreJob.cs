@@ -51,6 +51,9 @@ public static class RestoreJob
     /// </summary>
     private static readonly JobField<bool> RolledBack = JobField.Flag("rolled_back");
 
+    /// <summary>A flag that is set once the restored data has replaced the instance's data.</summary>
+    private static readonly JobField<bool> Swapped = JobField.Flag("swapped");
+
     private const long MsPerHour = 3_600_000;
 
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
@@ -224,7 +227,7 @@ public static class RestoreJob
             {
                 ({ State: WorkState.Done } result, Restored) => StepResult.Done() with
                 {
-                    Job = done.With(Notice, result.Detail),
+                    Job = done.With(Notice, result.Detail).With(Swapped, true),
                     Instances = replaced,
                 },
                 ({ State: WorkState.Done } result, _) => new StepResult(
@@ -233,7 +236,9 @@ public static class RestoreJob
                 ) with
                 {
                     Job = done,
-                    Instances = replaced,
+
+                    // The standby may have received the restored data by now, and a failover must not start from that data.
+                    Instances = job.Get(Swapped) ? replaced : [],
                 },
                 ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with
                 {
