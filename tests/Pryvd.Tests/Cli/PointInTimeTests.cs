@@ -1,4 +1,5 @@
 using Pryv.V1;
+using Pryvd.Backup;
 using Pryvd.Cli;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
@@ -61,6 +62,31 @@ public sealed class PointInTimeTests
         var candidates = PointInTime.Candidates([Copy("history", 100), slow], []);
 
         Assert.Equal(expected, PointInTime.Choose(candidates, "db/0", timeMs, replacedMs: 0)?.TimeMs);
+    }
+
+    [Theory]
+    [InlineData(150, 100L)]
+    [InlineData(250, null)]
+    [InlineData(350, 300L)]
+    public void Data_that_an_earlier_restore_replaced_is_not_chosen_after_a_second_restore(long timeMs, long? expected)
+    {
+        var replaced = Copy("retired", 200);
+        replaced.Reason = "replaced";
+        var candidates = PointInTime.Candidates([Copy("history", 100), replaced, Copy("history", 300)], []);
+
+        Assert.Equal(expected, PointInTime.Choose(candidates, "db/0", timeMs, replacedMs: 400)?.TimeMs);
+    }
+
+    [Theory]
+    [InlineData(StoredBackup.PointInTimeTag, 1)]
+    [InlineData(StoredBackup.TornTag, 0)]
+    public void A_backup_that_was_read_while_the_data_changed_is_not_a_candidate(string tag, int expected)
+    {
+        var backups = StoredBackup.ReadAll(
+            $$"""[{ "id": "ab", "hostname": "db/0", "time": "2027-01-04T03:00:00Z", "tags": ["cluster:c", "{{tag}}"] }]"""
+        );
+
+        Assert.Equal(expected, PointInTime.Candidates([], backups).Count);
     }
 
     private static CopyInfo Copy(string role, long timeMs) =>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Backup;
@@ -19,6 +20,10 @@ internal sealed record ChosenCopy(string Instance, long TimeMs, CopyInfo? OnNode
 /// </summary>
 internal sealed class PointInTime(Call call)
 {
+    public const string MovedUsersWarning =
+        "Users who have moved to another instance since then will have no data at all in the restored instances. "
+        + "Save each of them first with 'pryvd backup create --user NAME'.";
+
     /// <summary>
     /// The kinds of data copies whose content never changes. Standby copies are excluded, because they are refreshed periodically
     /// and could change before the restore starts.
@@ -29,6 +34,12 @@ internal sealed class PointInTime(Call call)
     ];
 
     private readonly CopyListing _listing = new(call);
+
+    /// <summary>
+    /// Whether users can move between the instances of the component. Set by <see cref="ChooseAsync"/>. An old copy of the
+    /// instance that a user moved to lacks that user, and the instance that the user left deletes the user again.
+    /// </summary>
+    public bool MayLackMovedUsers { get; private set; }
 
     /// <param name="target">A component or one instance.</param>
     /// <param name="at">The time as the user wrote it.</param>
@@ -50,6 +61,7 @@ internal sealed class PointInTime(Call call)
             throw new CliException(ExitCode.NotFound, $"There is no such instance of {component.Name}.");
         }
 
+        MayLackMovedUsers = JsonNode.Parse(component.SpecJson)?["hooks"]?[Model.Components.HookNames.Import] is not null;
         var reply = await _listing.OnNodesAsync(component.Name, measure: false);
         _listing.NoteUnlisted(reply);
         var candidates = Candidates(reply.Copies, await BackupsAsync(reply));
@@ -71,7 +83,7 @@ internal sealed class PointInTime(Call call)
                 .Where(copy => copy is { Complete: true, HasMarker: true, TimeMs: > 0 } && FixedRoles.Contains(copy.Role))
                 .Select(copy => new ChosenCopy(copy.Instance, copy.TimeMs, copy, null)),
             .. backups
-                .Where(backup => !backup.IsIncomplete)
+                .Where(backup => backup is { IsIncomplete: false, IsPointInTime: not false })
                 .Select(backup => new ChosenCopy(backup.Subject, backup.Time.ToUnixTimeMilliseconds(), null, backup)),
         ];
 
@@ -80,11 +92,25 @@ internal sealed class PointInTime(Call call)
     /// replaced the data before that time, copies from before the replacement are skipped.
     /// </summary>
     /// <param name="replacedMs">When the instance's data was last replaced, or 0.</param>
-    public static ChosenCopy? Choose(IEnumerable<ChosenCopy> candidates, string instance, long timeMs, long replacedMs) =>
-        candidates
-            .Where(copy => copy.Instance == instance && copy.LatestTimeMs <= timeMs)
-            .Where(copy => replacedMs > timeMs || copy.TimeMs >= replacedMs)
-            .MaxBy(copy => copy.TimeMs);
+    public static ChosenCopy? Choose(IReadOnlyList<ChosenCopy> candidates, string instance, long timeMs, long replacedMs)
+    {
+        var earlier = candidates.Where(copy => copy.Instance == instance && copy.LatestTimeMs <= timeMs).ToList();
+        var lastReplacedMs = LastReplacement(earlier, timeMs, replacedMs);
+        return earlier.Where(copy => copy.TimeMs > lastReplacedMs).MaxBy(copy => copy.TimeMs);
+    }
+
+    /// <summary>
+    /// Returns the last time up to <paramref name="timeMs"/> at which an instance's data was replaced, or 0. The cluster records
+    /// only the latest replacement. Earlier ones are known from the copies of the data that they replaced.
+    /// </summary>
+    private static long LastReplacement(IEnumerable<ChosenCopy> copies, long timeMs, long replacedMs) =>
+        copies
+            .Where(copy => copy.OnNode?.Reason == CopyCodes.Format(CopyReason.Replaced))
+            .Select(copy => copy.TimeMs)
+            .Append(replacedMs)
+            .Where(ms => ms <= timeMs)
+            .DefaultIfEmpty()
+            .Max();
 
     /// <summary>
     /// Lists the backups. Returns an empty list if the backup repository is unreachable, so that a restore from the copies on the
@@ -107,13 +133,14 @@ internal sealed class PointInTime(Call call)
 
     private CliException NotFound(ListCopiesReply reply, IEnumerable<ChosenCopy> candidates, string instance, long timeMs)
     {
-        var oldest = candidates.Where(copy => copy.Instance == instance).MinBy(copy => copy.TimeMs);
+        var copies = candidates.Where(copy => copy.Instance == instance).ToList();
+        var oldest = copies.MinBy(copy => copy.TimeMs);
+        var replacedMs = LastReplacement(copies, timeMs, reply.ReplacedMs.GetValueOrDefault(instance));
         var reason = oldest switch
         {
-            null => "The instance has no history and no backup.",
+            null => "The instance has no history and no consistent backup.",
             _ when oldest.LatestTimeMs > timeMs => $"The oldest copy is from {call.Output.Time(oldest.LatestTimeMs)}.",
-            _ => $"The instance's data was replaced at {call.Output.Time(reply.ReplacedMs[instance])}, after the last copy "
-                + "was made.",
+            _ => $"The instance's data was replaced at {call.Output.Time(replacedMs)}, after the last copy " + "was made.",
         };
         return new CliException(
             ExitCode.NotFound,

@@ -57,5 +57,10 @@ internal static class ComponentClone
             Report.Note(call.Terminal, $"using {search.Describe(copy)}.");
             request.Sources.Add(new CloneSource { Id = copy.OnNode?.Id ?? copy.Backup!.Id, NodeId = copy.OnNode?.NodeId ?? "" });
         }
+
+        if (search.MayLackMovedUsers)
+        {
+            Report.Note(call.Terminal, PointInTime.MovedUsersWarning);
+        }
     }
 }

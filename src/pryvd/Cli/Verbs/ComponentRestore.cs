@@ -31,6 +31,11 @@ internal static class ComponentRestore
             var search = new PointInTime(call);
             var copies = await search.ChooseAsync(call.Value(target), call.Value(at)!);
             var plan = copies.Select(copy => $"The data of {copy.Instance} is replaced with {search.Describe(copy)}.").ToList();
+            if (search.MayLackMovedUsers)
+            {
+                plan.Add(PointInTime.MovedUsersWarning);
+            }
+
             await Question.Confirm(call, call.Value(yes), $"{string.Join('\n', plan)}\nLater writes will be missing.");
             if (call.Value(yes))
             {
@@ -65,9 +70,8 @@ internal static class ComponentRestore
         var reply = await new CopyListing(call).OnNodesAsync(instance.Split('/')[0], measure: false);
         var retired = CopyCodes.Format(CopyRole.Retired);
 
-        // The restore job keeps a copy of the data that it replaced, one for each replica. Choose the oldest copy. That copy
-        // belongs to the primary replica, because the primary's data is replaced before the followers are emptied.
-        if (reply.Copies.Where(copy => copy.Job == job && copy.Role == retired).MinBy(copy => copy.TimeMs) is { } previous)
+        // The restore job keeps the data that it replaced, one copy for each replica. Only the primary's copy has a time.
+        if (reply.Copies.Where(copy => copy.Job == job && copy.Role == retired).MaxBy(copy => copy.TimeMs) is { } previous)
         {
             Report.Note(call.Terminal, $"'pryvd data restore {previous.Id}' undoes the restore of {instance}.");
         }

@@ -1,5 +1,6 @@
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Operations.Work;
 using Pryvd.Tests.Agent.Drivers;
@@ -115,6 +116,7 @@ public sealed class HomeSwapperTests : IDisposable
         Assert.Equal([HomeMarker.FileName], Directory.GetFiles(home).Select(Path.GetFileName));
         Assert.False(HomeMarker.Read(home)!.IsReturned);
         Assert.Equal(("present", true), (Content(previous), HomeMarker.Read(previous)!.KeptUntil > Now));
+        Assert.Equal(0, RetentionRecord.Read(previous, FileStat.FromPath(previous)!.Inode)?.TimeMs);
     }
 
     /// <summary>The hook that copies the primary's data runs as the component's user.</summary>

@@ -53,10 +53,10 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
         {
-            // Record when the replaced data was last in use. For the instance's current data folder, use the current time. For
-            // any other folder, pass 0 so that the time is taken from the files.
+            // Only the primary's current data is known to have been in use until now. A follower is emptied some time after the
+            // restore, so its data must not be dated after it. With a time of 0, the time is taken from the files.
             var nowMs = now.ToUnixTimeMilliseconds();
-            var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
+            var timeMs = !isEmpty && HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
             CopyStore.Retire(
                 home,
                 previous,
