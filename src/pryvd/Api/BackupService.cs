@@ -73,11 +73,13 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
             await RequireNodeAsync(state, assignment, request, context);
         }
 
+        var target = request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "";
+        var mayLeave = request.MayLeave ? ", ignoring 'stays_in'" : "";
         return await writes.SendAsync<WriteReply>(
             request,
             request.User.Length > 0
                 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}"
-                : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", ignoring 'stays_in'" : "")}",
+                : $"instance/{request.Instance}{target}{mayLeave}",
             context
         );
     }
@@ -217,7 +219,8 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         )
         {
             throw Errors.NotFound(
-                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows the existing ones."
+                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} on any node; 'pryvd component list' "
+                    + "shows the existing ones."
             );
         }
 

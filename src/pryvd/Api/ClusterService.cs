@@ -29,7 +29,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             var session = host.RequireSession();
             await UntilAsync(
                 () => session.Store.Read().State.Cluster is not null,
-                "The first command was not applied",
+                "The command that creates the cluster was not applied",
                 context.CancellationToken
             );
             var token = await leader.CallAsync<CreateTokenReply>(

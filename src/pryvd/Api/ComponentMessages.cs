@@ -19,7 +19,7 @@ internal static class ComponentMessages
     /// <summary>The state of a scheduled instance that is waiting for its next start time.</summary>
     public const string Scheduled = "scheduled";
 
-    private const string OutdatedDetail = "its node has not applied the latest assignment yet";
+    private const string OutdatedDetail = "its node has not applied the latest change yet";
 
     public static Pryv.V1.Component ToProto(ClusterState state, Component component) =>
         new()

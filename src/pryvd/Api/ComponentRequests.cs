@@ -165,8 +165,8 @@ internal static class ComponentRequests
                 break;
             case ("stop" or "start", true):
                 throw Errors.Invalid(
-                    $"Only a whole component can be stopped or started. To stop {request.Target} alone, lower the count "
-                        + "or drain its node."
+                    $"Only a whole component can be stopped or started. To stop only {request.Target}, lower the "
+                        + "instance count or drain its node."
                 );
             case ("pause" or "resume" or "promote", true):
                 throw Errors.Invalid($"An update applies to all instances of a component; specify {instance.Component} instead.");
@@ -188,9 +188,11 @@ internal static class ComponentRequests
     {
         if (part.Length > 0 && component.Spec.Parts.All(other => other.Name != part))
         {
-            throw Errors.NotFound(
-                $"{component.Name} has no part '{Clip.To(part, Names.MaxName)}'{(component.Spec.Parts.Count > 0 ? $"; there are {string.Join(", ", component.Spec.Parts.Select(other => other.Name))}" : "")}."
-            );
+            var knownParts =
+                component.Spec.Parts.Count > 0
+                    ? $"; its parts are {string.Join(", ", component.Spec.Parts.Select(other => other.Name))}"
+                    : "";
+            throw Errors.NotFound($"{component.Name} has no part " + $"'{Clip.To(part, Names.MaxName)}'{knownParts}.");
         }
 
         IReadOnlyList<ComponentSpec> parts =

@@ -200,7 +200,7 @@ internal sealed class ComponentService(
         return new ExplainInstanceReply
         {
             Instance = shown,
-            Next = { "only the leader can show the next steps; run the command again without --stale" },
+            Next = { "only the leader can show the planned changes; run the command again without --stale" },
             Info = info,
         };
     }

@@ -59,7 +59,8 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
             DecideDataRequest.DecisionOneofCase.Adopt
                 when !request.Adopt.StartsWith('/') && !request.Adopt.StartsWith(LostHome.Homes, StringComparison.Ordinal) =>
                 throw Errors.Invalid(
-                    $"The folder must be on the instance's node. Specify an absolute path, or a path in that node's data folder, such as {LostHome.Homes}core/0.moved-17."
+                    "The folder must be on the instance's node. Specify an absolute path, or a path in that node's "
+                        + $"data folder, such as {LostHome.Homes}core/0.moved-17."
                 ),
             DecideDataRequest.DecisionOneofCase.Adopt => RequestParser.ParseInstance(request.Instance),
             DecideDataRequest.DecisionOneofCase.Forget when request.Forget => RequestParser.ParseInstance(request.Instance),
@@ -78,7 +79,8 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
         )
         {
             throw Errors.Invalid(
-                $"{instance} was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed from the cluster. Specify the node that has the folder: --from NODE:{request.Adopt}"
+                $"{instance} was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was "
+                    + $"removed from the cluster. Specify the node that has the folder: --from NODE:{request.Adopt}"
             );
         }
     }

@@ -127,7 +127,7 @@ internal static class DataProtectionAlerts
     private static IEnumerable<Notice> MissingReplicas(ClusterState state, long nowMs) =>
         from assignment in state.Running.Assignments.All
         where assignment is { Wanted: true, Role: InstanceRole.Follower }
-        let problem = ReplicaProblem(state, assignment, nowMs)
+        let problem = FindReplicaError(state, assignment, nowMs)
         where problem is not null
         select new Notice(
             AlertCode.ReplicaMissing,
@@ -135,7 +135,7 @@ internal static class DataProtectionAlerts
             $"The replica {assignment.Instance} {problem}."
         );
 
-    private static string? ReplicaProblem(ClusterState state, Assignment follower, long nowMs)
+    private static string? FindReplicaError(ClusterState state, Assignment follower, long nowMs)
     {
         if (state.Nodes.Find(follower.Node) is { State: NodeState.Dead } node)
         {

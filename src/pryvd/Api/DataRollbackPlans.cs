@@ -38,8 +38,9 @@ internal static class DataRollbackPlans
 
         if (CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is { } node)
         {
-            return $"Node {node.Name} is older than 0.5, so the data of {spec.Name} is copied when the update starts. "
-                + "If the new version fails, all writes since that copy are lost, including writes accepted by the current version.";
+            return $"Node {node.Name} runs a pryvd version older than 0.5, so the data of {spec.Name} is copied when the "
+                + "update starts. If the new version fails, all writes since that copy are lost, including writes accepted "
+                + "by the current version.";
         }
 
         var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
@@ -87,13 +88,12 @@ internal static class DataRollbackPlans
         if (isUnusable || DataRollbackScheduler.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(
-                $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was "
-                    + "changed. Such a copy is kept for a day, and only for the last update. 'pryvd backup restore' restores "
-                    + "a backup."
+                $"{assignment.Instance} has no data copy from version {target.Version}. Nothing was changed. Such a "
+                    + "copy is kept for a day, and only for the last update. 'pryvd backup restore' restores a backup."
             );
         }
 
-        return $"{assignment.Instance} gets its data of {ClusterTimeText.Format(copy.MomentMs)} back. The writes of the last "
-            + $"{Age.Format(Math.Max(0, input.TimeMs - copy.MomentMs))} are kept in a separate copy for a day.";
+        return $"The data of {assignment.Instance} is rolled back to {ClusterTimeText.Format(copy.MomentMs)}. The writes of "
+            + $"the last {Age.Format(Math.Max(0, input.TimeMs - copy.MomentMs))} are kept in a separate copy for a day.";
     }
 }

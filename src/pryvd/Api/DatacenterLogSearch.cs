@@ -32,7 +32,9 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             throw new RpcException(
                 new Status(
                     StatusCode.FailedPrecondition,
-                    $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this node collect logs from now on; 'pryvd logs INSTANCE' shows the output of an instance."
+                    $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag "
+                        + $"{session.NodeName} duty.logs=yes' makes this node collect logs from now on; 'pryvd logs INSTANCE' "
+                        + "shows the output of an instance."
                 )
             );
         }
@@ -68,7 +70,9 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
 
         var now = session.Context.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds();
         return request.Most is < 0 or > LogSearch.MaxLines || request.SinceMs < 0 || request.UntilMs < 0
-            ? throw Errors.Invalid($"A search returns at most {LogSearch.MaxLines} lines, and its times must be after 1970.")
+            ? throw Errors.Invalid(
+                $"Invalid search: the limit must be at most {LogSearch.MaxLines} lines, and the times must be after 1970."
+            )
             : new FindLogsRequest(request)
             {
                 Most = request.Most == 0 ? LogSearch.MaxLines : request.Most,

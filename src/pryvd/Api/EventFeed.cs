@@ -81,7 +81,8 @@ internal static class EventFeed
             throw new RpcException(
                 new Status(
                     StatusCode.OutOfRange,
-                    $"Events after position {position} are no longer kept; the oldest retained position is {oldest?.ToString() ?? "yet to come"}. Read the current state and start a new watch."
+                    $"Events after position {position} are no longer kept; the oldest retained position is "
+                        + $"{oldest?.ToString() ?? "yet to come"}. Read the current state and start a new watch."
                 )
             );
         }
@@ -97,8 +98,8 @@ internal static class EventFeed
             throw new RpcException(
                 new Status(
                     StatusCode.Unavailable,
-                    "The watch ended because this node is no longer active in its cluster; resume the watch on another "
-                        + "node, from the last position."
+                    "The watch ended because this node is no longer active in its cluster. Resume the watch on another "
+                        + "node, from the last event position."
                 )
             );
         }

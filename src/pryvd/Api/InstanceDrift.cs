@@ -40,14 +40,12 @@ internal static class InstanceDrift
 
             if (shown.State != InstanceState.Stopped.Word())
             {
-                return $"is configured to be stopped, but is {shown.State} on {shown.Node}";
+                return $"should be stopped, but is {shown.State} on {shown.Node}";
             }
 
             // The instance does not count as stopped yet. The leader has not yet told its node to stop it, so the node may be
             // starting it right now.
-            return assignment.Wanted
-                ? $"is configured to be stopped, but an earlier start may still be in progress on {shown.Node}"
-                : "";
+            return assignment.Wanted ? $"should be stopped, but may still be starting on {shown.Node}" : "";
         }
 
         var isScheduled = shown.State == ComponentMessages.Scheduled;

@@ -45,9 +45,10 @@ internal static class InstanceNode
             );
         if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {
-            throw Errors.Conflict(
-                $"{instance} is not running on any node: {(LostHome.IsHomeNodeRemoved(state, assignment) ? LostHome.Explain(state, assignment) : "its node was removed from the cluster, and no other node is assigned yet")}."
-            );
+            var reason = LostHome.IsHomeNodeRemoved(state, assignment)
+                ? LostHome.Explain(state, assignment)
+                : "its node was removed from the cluster, and no other node is assigned yet";
+            throw Errors.Conflict($"{instance} is not running on any node: {reason}.");
         }
 
         if (node.Id.Value == session.NodeId)

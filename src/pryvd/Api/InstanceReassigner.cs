@@ -108,7 +108,9 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw Errors.Conflict(
-                $"Job {job} is still looking for a node: {Sentence.WithPeriod(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} Follow it with 'pryvd job watch {job}', and run the command again when it has finished."
+                $"Job {job} is still looking for a node: "
+                    + $"{Sentence.WithPeriod(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} Follow it with "
+                    + $"'pryvd job watch {job}', and run the command again when it has finished."
             );
         }
     }

@@ -181,7 +181,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private Job Cancelled(Job job, bool isNow) =>
         JobRules.Cancel(host.RequireSession().Store.Read().State, RequireOpen(job), isNow)
         ?? throw Errors.Conflict(
-            $"Job {job.Id} is at step {job.Step}, and can no longer be rolled back; the job will run to completion."
+            $"Job {job.Id} is at step {job.Step} and can no longer be rolled back. The job will run to completion."
         );
 
     private static Job Approved(Job job) =>

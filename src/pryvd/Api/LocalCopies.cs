@@ -54,7 +54,7 @@ internal static class LocalCopies
             if (!await Task.Run(() => retention.Delete(copy), CancellationToken.None))
             {
                 throw Errors.Conflict(
-                    $"Copy {id} has just changed, so it was not deleted. Check 'pryvd data list' and try again."
+                    $"Copy {id} changed in the meantime, so it was not deleted. Check 'pryvd data list' and try again."
                 );
             }
         }
@@ -77,8 +77,8 @@ internal static class LocalCopies
             DeleteVerdict.Live =>
                 $"is the live data of {copy.Instance}. 'pryvd component delete {copy.Component} --purge' deletes the component and its data",
             DeleteVerdict.InUse =>
-                $"is the current standby of {copy.Instance}, or a job or an update may need it. Remove the standby from the "
-                    + "component, or wait for the operation to end",
+                $"is the current standby of {copy.Instance}, or is needed by a job or an update. Remove the standby "
+                    + "from the component, or wait for the operation to end",
             DeleteVerdict.Mounted => $"has a file system mounted at {copy.MountPoint}. Unmount it first",
             DeleteVerdict.LastGoodCopy when !acceptLoss =>
                 $"may be the last good copy of {copy.Instance} on any node. Add --accept-loss to delete it anyway",

@@ -45,7 +45,7 @@ internal sealed class LogRelay(
         if (request.Follow && (FindAssignment(instance) is not { } first || !HasStarted(first)))
         {
             await WriteNoticeAsync(
-                $"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output"
+                $"{instance} is not running ('pryvd component explain {instance}' shows why); waiting for output"
             );
         }
 
@@ -96,7 +96,7 @@ internal sealed class LogRelay(
     private string NoOutputNotice(InstanceId instance) =>
         FindAssignment(instance) is { } assignment && HasStarted(assignment)
             ? $"{instance} has written nothing yet"
-            : $"{instance} has not run yet; 'pryvd component explain {instance}' shows what it waits for";
+            : $"{instance} has not run yet; 'pryvd component explain {instance}' shows what it is waiting for";
 
     private async Task CopyAsync(Assignment assignment)
     {

@@ -151,7 +151,8 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             throw Errors.Invalid(
                 parts.Count == 0
                     ? $"{instance.Parent} has no parts; omit '/{instance.Part}'."
-                    : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. Specify one, such as {instance.Parent}/{parts[0]}."
+                    : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. "
+                        + $"Specify one, such as {instance.Parent}/{parts[0]}."
             );
         }
     }

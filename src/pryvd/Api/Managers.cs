@@ -26,7 +26,8 @@ internal static class Managers
         {
             throw Rpc.Errors.Conflict(
                 managers == 1
-                    ? $"Node {node.Name} is the only manager, and the cluster cannot work without a manager. Make another node a manager first: 'pryvd node tag NAME duty.manager=yes'."
+                    ? $"Node {node.Name} is the only manager, and the cluster cannot work without a manager. Make "
+                        + "another node a manager first: 'pryvd node tag NAME duty.manager=yes'."
                     : $"Node {node.Name} is one of {managers} managers, and the cluster needs {Voters(managers, state)} "
                         + "voters to survive the loss of a node. Make another node a manager first: "
                         + "'pryvd node tag NAME duty.manager=yes'."

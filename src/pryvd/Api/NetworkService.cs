@@ -91,14 +91,14 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
             return reply;
         }
 
-        var asked = request.Settings ?? new NetworkSettings();
-        var chosenRange = asked.Range.Length > 0 ? asked.Range : current?.Range;
+        var requested = request.Settings ?? new NetworkSettings();
+        var chosenRange = requested.Range.Length > 0 ? requested.Range : current?.Range;
         var ranges = chosenRange is null ? NetworkChecks.DefaultRanges : [chosenRange];
         reply.Settings = new NetworkSettings
         {
             Range = ranges[0],
-            Port = asked.Port != 0 ? asked.Port : current?.Port ?? PrivateNetwork.DefaultPort,
-            Mtu = asked.Mtu != 0 ? asked.Mtu : current?.Mtu ?? PrivateNetwork.DefaultMtu,
+            Port = requested.Port != 0 ? requested.Port : current?.Port ?? PrivateNetwork.DefaultPort,
+            Mtu = requested.Mtu != 0 ? requested.Mtu : current?.Mtu ?? PrivateNetwork.DefaultMtu,
         };
         if (PrivateNetwork.Validate(ranges[0], reply.Settings.Port, reply.Settings.Mtu) is { } error)
         {

@@ -51,7 +51,9 @@ internal static class NodeNotices
                 node.Faults.Select(fault => new Notice(
                     AlertCode.InternalError,
                     $"fault/{reply.Node}",
-                    $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: {Sentence.WithPeriod(fault.Reason)} pryvd keeps retrying, and other work continues. Please report this with the output of 'journalctl -u pryvd'."
+                    $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: "
+                        + $"{Sentence.WithPeriod(fault.Reason)} pryvd keeps retrying, and other work continues. Please report "
+                        + "this with the output of 'journalctl -u pryvd'."
                 ))
             )
             .Concat(
@@ -83,17 +85,20 @@ internal static class NodeNotices
 
     private static Notice ClusterNotice(AlertCode code, string topic, string text) => new(code, $"cluster/{topic}", text);
 
-    private static IEnumerable<Notice> QuorumNotices(StatusReply reply) =>
-        reply.Quorum || reply.Denial != ""
+    private static IEnumerable<Notice> QuorumNotices(StatusReply reply)
+    {
+        var recoveryHint = reply.WaitsFor == "" ? " If most voters are permanently lost, see 'pryvd raft recover --help'." : "";
+        return reply.Quorum || reply.Denial != ""
             ? []
             :
             [
                 ClusterNotice(
                     AlertCode.NoLeader,
                     "leader",
-                    $"This node cannot reach a leader: writes and normal reads fail; --stale reads use this node's local state.{(reply.WaitsFor == "" ? " If most voters are permanently lost, see 'pryvd raft recover --help'." : "")}"
+                    $"This node cannot reach a leader: writes and normal reads fail; --stale reads use this node's local state.{recoveryHint}"
                 ),
             ];
+    }
 
     private static IEnumerable<Notice> VoterNotices(Configuration configuration, ClusterState cluster)
     {
@@ -110,7 +115,8 @@ internal static class NodeNotices
             yield return ClusterNotice(
                 AlertCode.SingleVoter,
                 "voters",
-                "Only one of the two nodes votes, because with two voters the loss of either would stop the cluster. Add a third node or a witness (token create --role witness) to get three voters."
+                "Only one of the two nodes votes, because a cluster with two voters stops if either one fails. Add a "
+                    + "third node or a witness (token create --role witness) to get three voters."
             );
         }
         else if (voters.Count == 2)
@@ -133,7 +139,7 @@ internal static class NodeNotices
                 AlertCode.NoSpareVoter,
                 "voters",
                 $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} "
-                    + $"{(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more voter is "
+                    + $"{(dead.Count == 1 ? "is" : "are")} dead, and no other node can become a voter. If one more voter is "
                     + $"lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
             );
         }
@@ -143,7 +149,8 @@ internal static class NodeNotices
             yield return new Notice(
                 AlertCode.VoterNotManager,
                 $"node/{NameOf(cluster, relieved.Node)}",
-                $"{NameOf(cluster, relieved.Node)} is a voter although it is not a manager: no manager is available to replace it."
+                $"{NameOf(cluster, relieved.Node)} is a Raft voter although it does not have the manager duty, because "
+                    + "no manager node is available to replace it."
             );
         }
     }
@@ -155,7 +162,9 @@ internal static class NodeNotices
             yield return ClusterNotice(
                 AlertCode.ElectionTimeoutLow,
                 "timing",
-                $"Network round trips and disk flushes have been too slow for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections."
+                "Network round trips and disk flushes have been too slow for an election timeout of "
+                    + $"{reply.Timing.ElectionMinMs} ms; 'pryvd var set "
+                    + $"pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections."
             );
         }
 
@@ -164,8 +173,8 @@ internal static class NodeNotices
             yield return new Notice(
                 AlertCode.NoUpstream,
                 $"node/{reply.Node}",
-                "This observer has no upstream node, so its state is becoming stale. It keeps trying to connect to a "
-                    + "member, or to an observer that is closer to the leader."
+                "This observer node receives no updates from the cluster, so its state is becoming stale. It keeps "
+                    + "trying to connect to a member, or to an observer that is closer to the leader."
             );
         }
     }
@@ -249,12 +258,12 @@ internal static class NodeNotices
             );
         }
 
-        foreach (var torn in BackupJob.InconsistentBackups(cluster))
+        foreach (var inconsistent in BackupJob.InconsistentBackups(cluster))
         {
             yield return new Notice(
                 AlertCode.BackupInconsistent,
-                SubjectOf(torn.Split(' ')[0]),
-                Sentence.WithPeriod($"The last backup of {torn}")
+                SubjectOf(inconsistent.Split(' ')[0]),
+                Sentence.WithPeriod($"The last backup of {inconsistent}")
             );
         }
     }

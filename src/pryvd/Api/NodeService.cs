@@ -85,8 +85,8 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         var node = view.State.Nodes.Find(request.Node)
             ?? throw Errors.NotFound(
                 view.State.FindMachine(request.Node) is var (source, _)
-                    ? $"{request.Node} is not a node yet, only a machine that the discovery source {source.Name} lists. "
-                        + "It becomes a node when it joins with a token: see 'pryvd join --help'."
+                    ? $"{request.Node} is listed by the discovery source {source.Name}, but is not a node yet. It becomes "
+                        + "a node when it joins with a token: see 'pryvd join --help'."
                     : $"There is no node '{request.Node}'; 'pryvd node list' shows the existing ones."
             );
         var history = view.NodeHistory(node.Id).Select(NodeMessages.ToProto);

@@ -63,6 +63,6 @@ internal static class NoticeList
                 $"{count} more nodes need attention; 'pryvd node list' shows them.",
             NoticeKind.Job => $"{count} more jobs are in progress; 'pryvd job list' shows them.",
             NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows the existing backups.",
-            _ => $"{count} more instances or components need attention; 'pryvd component list' shows them.",
+            _ => $"{count} more instances or components need attention. Run 'pryvd component list' to see them.",
         };
 }

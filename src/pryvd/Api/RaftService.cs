@@ -13,6 +13,7 @@ namespace Pryvd.Api;
 internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.Raft.RaftBase
 {
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>How long writes continue between two attempts to transfer leadership.</summary>
     private static readonly TimeSpan TransferPause = TimeSpan.FromSeconds(1);
@@ -54,8 +55,8 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             var session =
                 (host.Session ?? throw Errors.NotInCluster()) as MemberSession
                 ?? throw Errors.Conflict(
-                    "This node is an observer and has no log to recover from; run the recovery on a voter; see "
-                        + "'pryvd raft peers'."
+                    "This node is an observer and has no log to recover from. Run the recovery on a voter; see 'pryvd "
+                        + "raft peers'."
                 );
             if (host.Phase != NodePhase.Running)
             {
@@ -112,7 +113,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         {
             while (condition() && !deadline.IsExpired)
             {
-                await Task.Delay(5, cancel);
+                await Task.Delay(PollInterval, cancel);
             }
         }
     }

@@ -27,7 +27,7 @@ internal static class StandbyNotices
                     "cluster/standbys",
                     $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on "
                         + $"only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a "
-                        + "second copy on another node, at most 5 minutes old; the value 0s turns this advice off."
+                        + "second copy on another node, at most 5 minutes old. Set it to 0s to hide this advice."
                 ),
             ];
     }
@@ -47,7 +47,8 @@ internal static class StandbyNotices
                 )
                 .Take(1)
                 .Select(spec =>
-                    $"The data of {spec.Name} will be on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node."
+                    $"The data of {spec.Name} will be on only one machine, and there are no backups. 'pryvd var set "
+                    + $"{SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node."
                 );
 
     /// <summary>

@@ -49,11 +49,13 @@ internal static class TakeoverNotices
         var waits = $"{primary.Instance.First} has accepted no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
         return successor is null
             ? $"{waits}, because no other replica is healthy."
-            : $"{waits}, which may have writes that {successor.Instance} lacks. "
+            : $"{waits}, which may have writes that {successor.Instance} has not received. "
                 + (
                     Succession.FindNodeCondition(state, primary) is { } condition
                         ? condition.Text
-                        : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets {successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component explain {primary.Instance}' shows details."
+                        : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets "
+                            + $"{successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component "
+                            + $"explain {primary.Instance}' shows details."
                 );
     }
 

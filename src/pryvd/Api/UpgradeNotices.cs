@@ -57,11 +57,11 @@ internal static class UpgradeNotices
             .Select(item => item.News)
             .ToList();
         var all = string.Join("; ", versions.Select(group => $"pryvd {group.Key} on {ListNames([.. group])}"));
-        return
-        [
-            $"The nodes have different versions: {all}. "
-                + $"{(waiting.Count > 0 ? $"These features become available when all nodes run the newest version: {string.Join("; ", waiting)}." : "Upgrade the older ones.")}",
-        ];
+        var advice =
+            waiting.Count > 0
+                ? $"These features become available when all nodes run the newest version: {string.Join("; ", waiting)}."
+                : "Upgrade the older ones.";
+        return [$"The nodes have different versions: {all}. " + $"{advice}"];
     }
 
     /// <summary>
@@ -77,9 +77,9 @@ internal static class UpgradeNotices
             ? []
             :
             [
-                $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade does not stop "
-                    + "instances. Running instances are safe, but containers may need the new guard. A reboot updates the "
-                    + "guard: 'pryvd node roll --reboot' reboots the machines one at a time.",
+                $"The guard of {ListNames(waiting)} still runs the previous version. An upgrade does not restart this "
+                    + "process, which supervises the instances. Running instances are safe, but containers may need the new "
+                    + "guard. A reboot updates the guard: 'pryvd node roll --reboot' reboots the machines one at a time.",
             ];
     }
 

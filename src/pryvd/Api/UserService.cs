@@ -147,8 +147,8 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         )
         {
             throw Errors.Conflict(
-                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)} "
-                    + $"('stays_in' of {user.Component}), and {target} is in a different one."
+                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)}, "
+                    + $"because {user.Component} sets 'stays_in'. {target} is in a different location."
             );
         }
 
@@ -243,10 +243,11 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         return [.. components.Select(item => users.Get(item, name.Key)).OfType<User>()];
     }
 
-    private static RpcException NotFound(string component, string name) =>
-        Errors.NotFound(
-            $"There is no user {Clip.To(name, Names.MaxName)}{(component.Length > 0 ? $" in {Clip.To(component, Names.MaxName)}" : "")}; 'pryvd user add' adds one."
-        );
+    private static RpcException NotFound(string component, string name)
+    {
+        var scope = component.Length > 0 ? $" in {Clip.To(component, Names.MaxName)}" : "";
+        return Errors.NotFound($"There is no user {Clip.To(name, Names.MaxName)}{scope}; 'pryvd user add' adds one.");
+    }
 
     private static string Subject(string component, IReadOnlyList<string> names)
     {

@@ -82,8 +82,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var previous = FindPrevious(history, request.Version)
             ?? throw Errors.NotFound(
                 request.Version > 0
-                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is no longer stored, or is the "
-                        + $"version that deleted the variable; 'pryvd var history {name.Key}' shows the available versions."
+                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is no longer stored, or records a "
+                        + $"deletion; 'pryvd var history {name.Key}' shows the available versions."
                     : $"There is no earlier value of {name.Key} in scope {name.Scope}; if the variable was set by "
                         + $"mistake, 'pryvd var delete {name.Key}' removes it."
             );
@@ -226,11 +226,14 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             )
             .ToList();
         secretIndexes.ForEach(i => request.Vars[i].Secret = true);
+        var more = secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "";
+        var stay = secretIndexes.Count == 1 ? "stays a secret" : "stay secrets";
         return secretIndexes.Count == 0
             ? []
             :
             [
-                $"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{(secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "")} {(secretIndexes.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable without --reveal.",
+                $"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{more} {stay}; 'pryvd var "
+                    + "set --plain' makes a value readable without --reveal.",
             ];
     }
 
@@ -336,7 +339,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         return Errors.NotFound(
             elsewhere.Count == 0
                 ? $"There is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' shows the existing ones."
-                : $"There is no variable {name.Key} in scope {name.Scope}, but in {string.Join(", ", elsewhere)}; add --scope {elsewhere[0]}."
+                : $"There is no variable {name.Key} in scope {name.Scope}, but there is one in "
+                    + $"{string.Join(", ", elsewhere)}; add --scope {elsewhere[0]}."
         );
     }
 }

@@ -71,8 +71,9 @@ internal static class VarUses
         var used = $"{name.Key} {(isDeleted ? "was" : "is")} used by {ListNames(users)}";
         return broken.Count == 0
             ? $"{used}."
-            : $"{used}. {ListNames(broken.Keys)} {(broken.Count == 1 ? "keeps" : "keep")} running, but would fail to start again: {broken.Values.First()}. "
-                + $"'pryvd var rollback {name.Key}{(name.Scope == VarScope.Cluster ? "" : $" --scope {name.Scope}")}' restores the previous value.";
+            : $"{used}. {ListNames(broken.Keys)} {(broken.Count == 1 ? "keeps" : "keep")} running, but would fail at the "
+                + $"next start: {broken.Values.First()}. 'pryvd var rollback "
+                + $"{name.Key}{(name.Scope == VarScope.Cluster ? "" : $" --scope {name.Scope}")}' restores the previous value.";
     }
 
     private static string ListNames(IReadOnlyCollection<string> components) =>

@@ -68,7 +68,9 @@ public static class BackupLocations
         || NodeOf(to) is not null
         || (to.Contains(':', StringComparison.Ordinal) && BackupSettings.Schemes.Contains(to.Split(':')[0]))
             ? null
-            : $"'{Clip.To(BackupSettings.MaskPasswords(to), 200)}' is not a valid backup location: use the absolute path of a folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository such as s3:https://s3.example/bucket.";
+            : $"'{Clip.To(BackupSettings.MaskPasswords(to), 200)}' is not a valid backup location: use the absolute "
+                + "path of a folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository "
+                + "such as s3:https://s3.example/bucket.";
 
     /// <inheritdoc cref="BackupSettings.NodeOf"/>
     public static string? NodeOf(string to) => BackupSettings.NodeOf(to);

@@ -39,7 +39,8 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
             {
                 OnPoll = process =>
                     report(
-                        $"{Math.Min(0.99, (new ProcessTraffic(process).Written() ?? 0) / (double)Math.Max(1, size)):P0} of {Quantities.FormatApproximateSize(size)}"
+                        $"{Math.Min(0.99, (new ProcessTraffic(process).Written() ?? 0) / (double)Math.Max(1, size)):P0} "
+                            + $"of {Quantities.FormatApproximateSize(size)}"
                     ),
             };
             string[] options = isSparse ? ["--verify", "--sparse"] : ["--verify"];

@@ -46,7 +46,12 @@ public static class BackupSchedule
     {
         var settings = BackupSettings.From(state.Vars);
         var made = subjects.ToLookup(subject => state.Backups.GetValueOrDefault(subject) > settings.RepositorySetMs);
-        return $"in {settings.To}, {(made[true].Any() ? $"the last one {DateTimeOffset.FromUnixTimeMilliseconds(made[true].Max(subject => state.PastMs(state.Backups[subject]))):yyyy-MM-dd HH:mm} UTC" : "none yet")}"
+        var newest = made[true].Any()
+            ? "the last one "
+                + $"{DateTimeOffset.FromUnixTimeMilliseconds(made[true].Max(subject => state.PastMs(state.Backups[subject]))):yyyy-MM-dd HH:mm} "
+                + "UTC"
+            : "none yet";
+        return $"in {settings.To}, {newest}"
             + (made[true].Any() && made[false].Any() ? $", none yet of {ListNames([.. made[false]])}" : "");
     }
 

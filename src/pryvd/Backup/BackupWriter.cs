@@ -118,7 +118,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         var copy = summary.GetProperty("snapshot_id").GetString()!;
         return new SavedResult(
             copy,
-            $"{Quantities.FormatApproximateSize((long)summary.Number("total_bytes_processed"))}, {Quantities.FormatApproximateSize((long)summary.Number("data_added"))} new, saved as backup {copy[..8]}"
+            $"{Quantities.FormatApproximateSize((long)summary.Number("total_bytes_processed"))}, "
+                + $"{Quantities.FormatApproximateSize((long)summary.Number("data_added"))} new, saved as backup {copy[..8]}"
         );
     }
 

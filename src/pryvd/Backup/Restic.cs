@@ -232,7 +232,8 @@ internal sealed class Restic(Repository repository)
         catch (Win32Exception)
         {
             throw new ResticException(
-                $"Backups need restic, which is not installed on {Environment.MachineName}: run 'apt-get install restic' or 'dnf install restic' there, and try again."
+                $"Backups need restic, which is not installed on {Environment.MachineName}: run 'apt-get install "
+                    + "restic' or 'dnf install restic' there, and try again."
             );
         }
     }

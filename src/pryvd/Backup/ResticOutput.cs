@@ -65,7 +65,8 @@ internal static partial class ResticOutput
 
         if (IsMissing(errors))
         {
-            return $"There are no backups at {location}. If it is a network folder, check that it is mounted on this machine; 'pryvd backup setup' creates a new repository.";
+            return $"There are no backups at {location}. If it is a network folder, check that it is mounted on this "
+                + "machine; 'pryvd backup setup' creates a new repository.";
         }
 
         if (OpenError(errors) is { } reason)
@@ -111,7 +112,8 @@ internal static partial class ResticOutput
 
     /// <summary>Returns the message for an unreachable repository, whose backups may still be intact.</summary>
     public static string Unreachable(string location, string reason) =>
-        $"{location} cannot be reached: {BackupSettings.MaskPasswords(reason)}. The backups may be intact: check that the server is running and reachable from this machine, and try again.";
+        $"{location} cannot be reached: {BackupSettings.MaskPasswords(reason)}. The backups may be intact: check that "
+        + "the server is running and reachable from this machine, and try again.";
 
     /// <summary>Returns the message for a repository that timed out.</summary>
     public static string ExplainTimeout(string errors, string location, TimeSpan timeout) =>

@@ -42,9 +42,14 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
         return string.Join(Separator, lines.Prepend(own.Count.ToString(CultureInfo.InvariantCulture)));
     }
 
-    private static string Describe(List<StoredBackup> backups, DateTimeOffset? end) =>
-        string.Create(
+    private static string Describe(List<StoredBackup> backups, DateTimeOffset? end)
+    {
+        var noun = backups.Count == 1 ? "backup" : "backups";
+        var subject =
+            backups[0].Subject == StoredBackup.ClusterSubject ? "the cluster's state, which has the name" : backups[0].Subject;
+        return string.Create(
             CultureInfo.InvariantCulture,
-            $"{end?.ToUnixTimeMilliseconds() ?? 0} {backups.Count} {(backups.Count == 1 ? "backup" : "backups")} of {(backups[0].Subject == StoredBackup.ClusterSubject ? "the cluster's state, which has the name" : backups[0].Subject)}"
+            $"{end?.ToUnixTimeMilliseconds() ?? 0} {backups.Count} {noun} of {subject}"
         );
+    }
 }

@@ -206,7 +206,7 @@ internal static class CommandTree
     private static Verb Data(GlobalOptions globals) =>
         Noun(
             "data",
-            "All copies of instance data",
+            "Copies of instance data: live data, standbys, snapshots and backups",
             DataList.Create(globals),
             DataRestore.Create(globals),
             DataDelete.Create(globals)
@@ -258,7 +258,7 @@ internal static class CommandTree
     private static Verb Vars(GlobalOptions globals) =>
         Noun(
             "var",
-            "Variables (extra-vars) of the cluster, its groups, nodes and components",
+            "Variables for the whole cluster, or for a group, node or component",
             VarSet.Create(globals),
             VarGet.Create(globals),
             VarList.Create(globals),
@@ -309,7 +309,7 @@ internal static class CommandTree
     private static Verb Users(GlobalOptions globals) =>
         Noun(
             "user",
-            "Which instance holds each user's data",
+            "Application users, and the instances that store their data",
             UserAdd.Create(globals),
             UserList.Create(globals),
             UserShow.Create(globals),

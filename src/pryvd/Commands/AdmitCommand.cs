@@ -66,7 +66,8 @@ internal static class AdmitCommand
         if (record.CommandVersion < cluster.ClusterVersion)
         {
             return Reply.Conflict(
-                $"node {record.Name} supports command set {record.CommandVersion}, the cluster uses {cluster.ClusterVersion}; install the cluster's version on it first"
+                $"node {record.Name} supports command set {record.CommandVersion}, the cluster uses "
+                    + $"{cluster.ClusterVersion}; install the cluster's version on it first"
             );
         }
 

@@ -110,7 +110,9 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         if (index - id.CreatedAt > replyRetention || id.CreatedAt > index)
         {
             return Reply.OutcomeUnknown(
-                $"the request may already have been applied: it was created at index {id.CreatedAt}, the log is at {index}, and replies are kept for only {replyRetention} entries. Check the state, then retry with a new request id."
+                $"the request may already have been applied: it was created at index {id.CreatedAt}, the log is at "
+                    + $"{index}, and replies are kept for only {replyRetention} entries. Check the state, then retry with a "
+                    + "new request id."
             );
         }
 

@@ -109,10 +109,12 @@ public static class CommandVersions
             .Nodes.Active.Where(node => node.CommandVersion < version)
             .Select(node => $"{node.Name} (pryvd {ReleaseOf(node)})")
             .ToList();
+        var have = older.Count == 1 ? "has" : "have";
+        var more = older.Count > 5 ? " ..." : "";
         return older.Count == 0
             ? null
             : Reply.Conflict(
-                $"this needs pryvd {ReleaseOf(version)} on all nodes, and {older.Count} {(older.Count == 1 ? "has" : "have")} an older one: {string.Join(", ", older.Take(5))}{(older.Count > 5 ? " ..." : "")}. "
+                $"this needs pryvd {ReleaseOf(version)} on all nodes, and {older.Count} {have} an older one: {string.Join(", ", older.Take(5))}{more}. "
                     + "Nothing was changed. Upgrade them first, or decommission those that are permanently gone"
             );
     }

@@ -320,7 +320,8 @@ internal static class ComponentCommands
         var instances = components.Values.Sum(component => (long)component.Spec.Copies);
         return components.Count > Limits.Components || instances > Limits.Instances
             ? Reply.Invalid(
-                $"the cluster would have {components.Count} components with {instances} instances; at most {Limits.Components} and {Limits.Instances} are allowed"
+                $"the cluster would have {components.Count} components with {instances} instances; at most "
+                    + $"{Limits.Components} and {Limits.Instances} are allowed"
             )
             : null;
     }
@@ -398,6 +399,7 @@ internal static class ComponentCommands
 
     public static CommandReply WrongVersion(string name, long version, long ifVersion) =>
         Reply.Conflict(
-            $"component {name} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Check its current version and try again."
+            $"component {name} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was "
+                + "changed. Check its current version and try again."
         );
 }

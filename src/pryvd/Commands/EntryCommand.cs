@@ -49,7 +49,13 @@ public sealed record NewerCommand(LogIndex Index, uint Needs)
     /// Builds the error message. It recommends upgrading to the pryvd version that runs on another node which supports the
     /// command.
     /// </summary>
-    public string Describe(ClusterState state) =>
-        $"stopped applying before index {Index}: the command there was written by a newer version (it needs command set {Needs}, this build knows {CommandVersions.Known}). "
-        + $"No data was damaged; install {(state.Nodes.Active.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";
+    public string Describe(ClusterState state)
+    {
+        var version = state.Nodes.Active.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer
+            ? $"pryvd {newer.Version}, as on {newer.Name},"
+            : "the version that the other nodes run";
+        return $"stopped applying before index {Index}: the command there was written by a newer version (it needs command "
+            + $"set {Needs}, this build knows {CommandVersions.Known}). No data was damaged; install {version} and start "
+            + "again.";
+    }
 }

@@ -103,7 +103,8 @@ internal static class JobCommand
 
         var subject = first.Subjects.First(command.Job.Subjects.Contains);
         return Reply.Conflict(
-            $"job {first.Id} ({first.Kind}, started by {first.Actor}) is already running for {subject}, so nothing was started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it"
+            $"job {first.Id} ({first.Kind}, started by {first.Actor}) is already running for {subject}, so nothing was "
+                + $"started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it"
         );
     }
 

@@ -25,7 +25,8 @@ internal static class MemberCommands
         )
         {
             return Reply.Invalid(
-                $"node {node.Name} cannot rejoin as member '{Clip.To(command.NewMember, Names.MaxName)}' at '{Clip.To(command.Address, Names.MaxName)}': a member id and HOST:PORT are needed"
+                $"node {node.Name} cannot rejoin as member '{Clip.To(command.NewMember, Names.MaxName)}' at "
+                    + $"'{Clip.To(command.Address, Names.MaxName)}': a member id and HOST:PORT are needed"
             );
         }
 
@@ -36,8 +37,9 @@ internal static class MemberCommands
 
         if (node.Member != NodeRecords.MemberOf(command.OldMember))
         {
+            var membership = node.Member.IsNone ? "an observer" : $"member {node.Member}";
             return Reply.Conflict(
-                $"node {node.Name} is {(node.Member.IsNone ? "an observer" : $"member {node.Member}")} by now, not {Clip.To(command.OldMember, Names.MaxName)}; check the node's state and try again"
+                $"node {node.Name} is {membership} by now, not {Clip.To(command.OldMember, Names.MaxName)}; check the node's state and try again"
             );
         }
 

@@ -48,12 +48,14 @@ public static class NodeRecords
 
         if (!Names.IsName(record.Id) || !Names.IsName(record.Name))
         {
-            return $"'{Clip.To(record.Name, Names.MaxName)}' with id '{Clip.To(record.Id, Names.MaxName)}' is not a valid node: its name and id may contain only letters, digits and ._- (at most {Names.MaxName})";
+            return $"'{Clip.To(record.Name, Names.MaxName)}' with id '{Clip.To(record.Id, Names.MaxName)}' is not a valid "
+                + $"node: its name and id may contain only letters, digits and ._- (at most {Names.MaxName})";
         }
 
         if (record.Member.Length > 0 && !MemberId.TryParse(record.Member, out _))
         {
-            return $"'{Clip.To(record.Member, Names.MaxName)}' is not a valid member id; expected 1 to 16 hexadecimal digits other than 0, or nothing for an observer";
+            return $"'{Clip.To(record.Member, Names.MaxName)}' is not a valid member id; expected 1 to 16 hexadecimal digits "
+                + "other than 0, or nothing for an observer";
         }
 
         return ValidateReport(record.Address, record.Datacenter, record.Version)
@@ -72,7 +74,8 @@ public static class NodeRecords
         }
 
         return (datacenter.Length > 0 && !Names.IsName(datacenter)) || version.Length > Names.MaxName
-            ? $"datacenter '{Clip.To(datacenter, Names.MaxName)}' or version '{Clip.To(version, Names.MaxName)}' is not valid; a datacenter has letters, digits and ._-, both at most {Names.MaxName} characters"
+            ? $"datacenter '{Clip.To(datacenter, Names.MaxName)}' or version '{Clip.To(version, Names.MaxName)}' is not "
+                + $"valid; a datacenter has letters, digits and ._-, both at most {Names.MaxName} characters"
             : null;
     }
 

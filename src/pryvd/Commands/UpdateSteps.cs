@@ -15,7 +15,8 @@ internal static class UpdateSteps
         var component = transaction.State.Running.Components.GetValueOrDefault(step.Component);
         if (component is null || component.Deleting || component.Version != step.ComponentVersion)
         {
-            return $"component {Clip.To(step.Component, Names.MaxName)} has version {component?.Version ?? 0} or is being deleted, but the decision was based on {step.ComponentVersion}";
+            return $"component {Clip.To(step.Component, Names.MaxName)} has version {component?.Version ?? 0} or is being "
+                + $"deleted, but the decision was based on {step.ComponentVersion}";
         }
 
         var reason = Clip.To(step.Reason, Limits.ReasonCharacters);

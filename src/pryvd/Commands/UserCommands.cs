@@ -52,7 +52,8 @@ internal static class UserCommands
             if (!record.HasHome && candidates.Count == 0)
             {
                 return Reply.Conflict(
-                    $"no instance of {command.Component} accepts new users now: no healthy instance is on a node that is in service. 'pryvd component show {command.Component}' shows them; --to selects one anyway"
+                    $"no instance of {command.Component} accepts new users now: no healthy instance is on a node that "
+                        + $"is in service. 'pryvd component show {command.Component}' shows them; --to selects one anyway"
                 );
             }
 
@@ -69,7 +70,8 @@ internal static class UserCommands
             if (IsBeingDeletedFrom(user.Home))
             {
                 return Reply.Conflict(
-                    $"job {leaving[UserEvent.CopyOf(user.Instance, key)].First()} deletes what {user.Instance} still has of {user.Name} from before; nothing was added. Try again in a moment"
+                    $"job {leaving[UserEvent.CopyOf(user.Instance, key)].First()} deletes what {user.Instance} still "
+                        + $"has of {user.Name} from before; nothing was added. Try again in a moment"
                 );
             }
 
@@ -86,7 +88,8 @@ internal static class UserCommands
                 .FirstOrDefault(home => transaction.State.UserCounts[home] > Limits.Users)
                 is { Component: not null } full
             ? Reply.Conflict(
-                $"{full} has {Limits.Users} users, which is the limit for one instance; nothing was added. Give the component more instances with 'pryvd component scale'"
+                $"{full} has {Limits.Users} users, which is the limit for one instance; nothing was added. Give the "
+                    + "component more instances with 'pryvd component scale'"
             )
             : Reply.Ok(homes);
     }

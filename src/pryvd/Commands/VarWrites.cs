@@ -79,7 +79,8 @@ internal static class VarWrites
         if (!VarScope.TryParse(scopeText, out var scope))
         {
             return Reply.Invalid(
-                $"'{Clip.To(scopeText, Names.MaxName)}' is not a valid scope; expected cluster, group/G, node/N or component/C, where a name has letters, digits and ._- (at most {Names.MaxName})"
+                $"'{Clip.To(scopeText, Names.MaxName)}' is not a valid scope; expected cluster, group/G, node/N or "
+                    + $"component/C, where a name has letters, digits and ._- (at most {Names.MaxName})"
             );
         }
 
@@ -97,7 +98,8 @@ internal static class VarWrites
         return version == ifVersion
             ? null
             : Reply.Conflict(
-                $"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read its current value and try again."
+                $"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not "
+                    + "exist); nothing was changed. Read its current value and try again."
             );
     }
 
@@ -170,7 +172,8 @@ internal static class VarWrites
         if (bytes > Limits.ValueBytes)
         {
             return Reply.Invalid(
-                $"the value of {name.Key} has {bytes} bytes, at most {Limits.ValueBytes} are allowed; store large content in a file and put the file's path in the variable"
+                $"the value of {name.Key} has {bytes} bytes, at most {Limits.ValueBytes} are allowed; store large "
+                    + "content in a file and put the file's path in the variable"
             );
         }
 

@@ -27,8 +27,8 @@ public static class Inventory
     {
         var isEmptied = listing is { Error: "", Machines.Count: 0 } && known.Machines.Values.Any(machine => !machine.IsMissing);
         var error = isEmptied
-            ? "the source returned an empty list, which is treated as an error; if the list is meant to be empty, delete "
-                + "the source's variable"
+            ? "the source returned an empty list, which is treated as an error. If the list should be empty, delete the "
+                + "source's variable"
             : listing.Error;
         var listed = listing.Machines.ToDictionary(machine => machine.Name, StringComparer.Ordinal);
         var others = known

@@ -66,7 +66,8 @@ public static class MachineList
         return new DiscoveryResult(
             [.. machines.Values],
             isTruncated
-                ? $"the list is too long: only its first {machines.Count} machines are used (limits: {MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources"
+                ? $"the list is too long: only its first {machines.Count} machines are used (limits: "
+                    + $"{MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources"
                 : error
         );
     }

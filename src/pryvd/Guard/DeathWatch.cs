@@ -68,8 +68,8 @@ internal sealed class DeathWatch : IDisposable
         catch (GuardException failure)
         {
             throw new GuardException(
-                $"{failure.Message} This helper kills leased instances when the guard dies, so no leased instance can "
-                    + "start without the helper.",
+                $"{failure.Message} Instances with automatic failover cannot start without this watchdog, which stops "
+                    + "them if the guard process dies.",
                 failure
             );
         }

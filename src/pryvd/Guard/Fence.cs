@@ -176,7 +176,8 @@ internal sealed class Fence : IDisposable
         if (Sys.SetTimer(_timer, AbsoluteTime, in spec, 0) != 0)
         {
             Environment.FailFast(
-                $"The lease timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases cannot be enforced."
+                $"The lease timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}), so instances with automatic "
+                    + "failover cannot be stopped in time."
             );
         }
     }

@@ -111,7 +111,7 @@ internal sealed class GuardLoop(
         }
 
         log.RunGuarded("killing timed-out commands", commands.KillTimedOut);
-        log.RunGuarded("handling the remaining processes of instances", runs.ProcessStops);
+        log.RunGuarded("cleaning up leftover processes of instances", runs.ProcessStops);
         log.RunGuarded("killing stray processes", runs.KillStrays);
         log.RunGuarded("saving process records", runs.SaveUnsaved);
     }
@@ -176,7 +176,10 @@ internal sealed class GuardLoop(
 
     private void RestartDeathWatch()
     {
-        log.Log("a helper shell was killed; starting a new one. The helper kills leased instances if the guard dies");
+        log.Log(
+            "the watchdog shell was killed; starting a new one. The watchdog stops instances with automatic failover if "
+                + "the guard process dies"
+        );
         deathWatch.Restart();
     }
 }

@@ -42,7 +42,7 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         FindProcess(key, record);
         if (record.Run is { Pid: 0, Container: "" } && !IsStartingUnit(record))
         {
-            log.Log($"{key} was not started: the previous guard process exited before the start");
+            log.Log($"{key} was not started: the previous guard process exited first");
             file.Delete();
             return;
         }
@@ -108,7 +108,7 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
     // unknown whether they need a lease.
     private void AdoptDamaged(RunKey key, RunFile file)
     {
-        log.Log($"the record of {key} is damaged: its remaining processes are killed");
+        log.Log($"the state file of {key} is damaged, so its remaining processes are killed");
         var record = new GuardRecord
         {
             BootId = ProcessTable.BootId,

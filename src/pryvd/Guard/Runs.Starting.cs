@@ -42,7 +42,7 @@ internal sealed partial class Runs
             throw new GuardException(
                 other.IsAlive
                     ? $"{other.Key} of the same instance is still running: stop it before {key} is started."
-                    : $"{key} is older than {other.Key}: each start needs a higher sequence number than all earlier ones."
+                    : $"The start request for {key} is outdated: {other.Key} has a higher sequence number."
             );
         }
 

@@ -110,7 +110,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
         if (!run.IsLeased)
         {
-            throw new GuardException($"{key} has no lease: it was started without one.");
+            throw new GuardException($"The lease of {key} cannot be renewed, because it was started without one.");
         }
 
         run.Record.Run.LeaseEndBootMs = shorten ? endBootMs : Math.Max(run.Record.Run.LeaseEndBootMs, endBootMs);
@@ -273,7 +273,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             run.IsUnsaved = true;
-            log.Log($"{run.Key} cannot be recorded yet and will be tried again: {e.Message}");
+            log.Log($"{run.Key} could not be saved to the guard's state file; will retry: {e.Message}");
         }
     }
 

@@ -110,8 +110,7 @@ internal static class Spawner
     private static SafeFileHandle Find(string path, ulong inode) =>
         CallerFile.Find(path, inode)
         ?? throw new GuardException(
-            $"{path} is no longer the file that the request referred to, because the client disconnected. The command "
-                + "is not started."
+            $"{path} is no longer available, because the client disconnected. The command is not started."
         );
 
     private static int OpenFor(SystemUser? user, string path, ulong inode)

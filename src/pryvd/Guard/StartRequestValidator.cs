@@ -33,7 +33,8 @@ internal static class StartRequestValidator
 
         if (request.LogFiles is < 1 or > MaxFiles || request.LogFileBytes < MinFileBytes)
         {
-            return $"Invalid log settings ({request.LogFiles} files of {request.LogFileBytes} bytes): expected 1 to {MaxFiles} files of at least {MinFileBytes} bytes.";
+            return $"Invalid log settings ({request.LogFiles} files of {request.LogFileBytes} bytes): expected 1 to "
+                + $"{MaxFiles} files of at least {MinFileBytes} bytes.";
         }
 
         return null;

@@ -80,15 +80,22 @@ public sealed record DiskSpaceTrend
     /// <summary>Returns the warning for operators, or null while there is enough space.</summary>
     /// <param name="node">The node's name.</param>
     /// <param name="taken">A description of what uses most of the space.</param>
-    public NodeCondition? ToCondition(string node, string taken) =>
-        Kind == NodeConditionKind.None
+    public NodeCondition? ToCondition(string node, string taken)
+    {
+        var forecast =
+            Kind == NodeConditionKind.DiskFilling && FullIn is { } soon && soon < Far
+                ? $", and at the current rate it is full in {Age.Format((long)soon.TotalMilliseconds)}"
+                : "";
+        var reassurance = Kind == NodeConditionKind.DiskFull ? "; the node itself keeps running" : "";
+        return Kind == NodeConditionKind.None
             ? null
             : new(
                 Kind,
                 (Kind == NodeConditionKind.DiskFull ? $"The disk of {node} is full" : $"The disk of {node} is nearly full")
-                    + $": {RemainingText}{(Kind == NodeConditionKind.DiskFilling && FullIn is { } soon && soon < Far ? $", and at the current rate it is full in {Age.Format((long)soon.TotalMilliseconds)}" : "")}. "
-                    + $"Largest use: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{(Kind == NodeConditionKind.DiskFull ? "; the node itself keeps running" : "")}."
+                    + $": {RemainingText}{forecast}. "
+                    + $"Largest use: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{reassurance}."
             );
+    }
 
     private string RemainingText =>
         Space.Files > 0 && Space.FreeFiles < Space.Files / 20

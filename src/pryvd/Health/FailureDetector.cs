@@ -126,7 +126,8 @@ public static class FailureDetector
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"this leader has been receiving node reports for only {Seconds(now - view.ListeningSince)} s; it marks no node as unresponsive before {Seconds(timing.Dead)} s"
+                $"this leader has been receiving node reports for only {Seconds(now - view.ListeningSince)} s; it marks "
+                    + $"no node as unresponsive before {Seconds(timing.Dead)} s"
             );
         }
 

@@ -37,7 +37,7 @@ internal sealed class ConfigFile
         var file = new ConfigFile(name, text);
         if (text.Length > MaxLength)
         {
-            return ([], [new ConfigError(name, $"the file has {text.Length} characters; at most {MaxLength} are read.")]);
+            return ([], [new ConfigError(name, $"the file has {text.Length} characters; at most {MaxLength} are allowed.")]);
         }
 
         try
@@ -176,7 +176,7 @@ internal sealed class ConfigFile
             return new SettingItem(scalar.Value, Where(scalar.Start));
         }
 
-        Report((ParsingEvent?)scalar ?? _parser.Current!, $"'{key}' has no value here, or one that is not a string.");
+        Report((ParsingEvent?)scalar ?? _parser.Current!, $"'{key}' needs a string value.");
         if (scalar is null)
         {
             _parser.SkipThisAndNestedEvents();
@@ -190,7 +190,7 @@ internal sealed class ConfigFile
         var expected = key.Kind switch
         {
             SettingKind.List => "a list (one '- value' per line)",
-            SettingKind.Map => "names with values (one 'name: value' per line)",
+            SettingKind.Map => "a map (one 'name: value' per line)",
             _ => "one value",
         };
         Report(_parser.Current!, $"'{key.Key}' needs {expected}.");

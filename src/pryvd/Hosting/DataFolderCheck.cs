@@ -37,7 +37,8 @@ internal static class DataFolderCheck
 
         return (stat.Mode & OthersReadWrite) == 0
             ? null
-            : $"The data folder {folder} is accessible to other users (mode {Convert.ToString((int)stat.Mode, 8)}), who may have read or changed its content. If you are sure that they have not, run: chmod 700 {folder}";
+            : $"The data folder {folder} is accessible to other users (mode {Convert.ToString((int)stat.Mode, 8)}), who "
+                + $"may have read or changed its content. If you are sure that they have not, run: chmod 700 {folder}";
     }
 
     /// <summary>Follows a symbolic link, for example to a folder on another disk.</summary>

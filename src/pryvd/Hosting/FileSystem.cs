@@ -76,7 +76,8 @@ internal static class FileSystem
     /// <summary>Returns an explanation if the path is on a noexec mount, otherwise null.</summary>
     public static string? WhyNotExecutable(string path) =>
         MountOf(path) is { IsNoExec: true } mount
-            ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or use a data folder on another file system"
+            ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec "
+                + $"{mount.Point}' and /etc/fstab), or use a data folder on another file system"
             : null;
 
     private static Mount? MountOf(string path) =>

@@ -49,7 +49,9 @@ internal sealed class FreeSpaceGuard : IDisposable
         if (AbortReason is null && Free() is { } free && free < MinFreeBytes)
         {
             AbortReason =
-                $"the disk of {_disk.Name} has no space for the remaining data: {Model.Quantities.FormatApproximateSize(free)} are free, and the last {Model.Quantities.FormatApproximateSize(MinFreeBytes)} are reserved for the instances that run there";
+                $"the disk of {_disk.Name} has no space for the remaining data: "
+                + $"{Model.Quantities.FormatApproximateSize(free)} are free, of which "
+                + $"{Model.Quantities.FormatApproximateSize(MinFreeBytes)} are reserved for the instances that run there";
             _cancellation.Cancel();
         }
     }

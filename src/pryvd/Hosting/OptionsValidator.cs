@@ -146,7 +146,7 @@ internal sealed partial class OptionsValidator
             || (IPAddress.TryParse(address.Host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)))
         )
         {
-            Report(item, $"'{item.Text}' is not an address that peers can reach; HOST or HOST:PORT is needed.");
+            Report(item, $"'{item.Text}' is not an address that peers can reach; use HOST or HOST:PORT.");
             return null;
         }
 
@@ -193,7 +193,8 @@ internal sealed partial class OptionsValidator
             {
                 Report(
                     item,
-                    $"'{item.Text}' is not a valid tag: use a name of lower-case letters, digits, '-', '_', '.', and a value of at most {MaxTagValue} characters."
+                    $"'{item.Text}' is not a valid tag: use a name of lower-case letters, digits, '-', '_', '.', and a "
+                        + $"value of at most {MaxTagValue} characters."
                 );
             }
             else if (!tags.TryAdd(pair[0], pair[1]))

@@ -10,7 +10,8 @@ internal static class ResyncAdvice
     public static string HowTo(string folder)
     {
         var observer = Path.Combine(folder, "observer");
-        return $"stop pryvd, move {(File.Exists(observer) ? observer : Path.Combine(folder, "log"))}, {folder}/CURRENT and {folder}/state-*.db* to another folder, leave everything else in place "
+        var log = File.Exists(observer) ? observer : Path.Combine(folder, "log");
+        return $"stop pryvd, move {log}, {folder}/CURRENT and {folder}/state-*.db* to another folder, leave everything else in place "
             + "(homes/ contains the instance data), and start pryvd. The node rejoins and fetches its state from its peers.";
     }
 }

@@ -17,11 +17,16 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
         new("advertise", SettingKind.Text, "HOST[:PORT] at which peers reach this node (default detected)"),
         new("name", SettingKind.Text, "name of this node (default the host name)"),
         new("datacenter", SettingKind.Text, "datacenter of this node (default 'default')"),
-        new("group", SettingKind.Text, "host-group of this node (default 'default')"),
+        new("group", SettingKind.Text, "group of this node (default 'default')"),
         new("tags", SettingKind.Map, "tags of this node, which components can require for placement", "tag"),
-        new("duties", SettingKind.List, "any of manager, worker, router and logs (default manager and worker)", "duty"),
-        new("log_level", SettingKind.Text, "trace, debug, info, warning or error (default info)"),
-        new("log_format", SettingKind.Text, "auto, text or json (default auto: text on a terminal)"),
+        new(
+            "duties",
+            SettingKind.List,
+            "duties of this node: any of manager, worker, router and logs (default manager and worker)",
+            "duty"
+        ),
+        new("log_level", SettingKind.Text, "log level: trace, debug, info, warning or error (default info)"),
+        new("log_format", SettingKind.Text, "log format: auto, text or json (default auto: text on a terminal)"),
         new("peers", SettingKind.List, "HOST[:PORT] of cluster nodes to contact for an automatic join", "peer"),
         new("token_file", SettingKind.Path, "file with the token for the automatic join"),
         new("tag_plugins", SettingKind.Path, "folder of executables that print tags of this node (default /etc/pryvd/tags.d)"),
@@ -52,7 +57,7 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
             SettingKind.Path,
             "socket of the container engine (default /run/docker.sock or /run/podman/podman.sock)"
         ),
-        new("artifact_space_mb", SettingKind.Text, "space for artifacts of components, in MB (default 10240)"),
+        new("artifact_space_mb", SettingKind.Text, "disk space for component artifacts, in MB (default 10240)"),
     ];
 
     public string Flag => "--" + (FlagName ?? Key.Replace('_', '-'));

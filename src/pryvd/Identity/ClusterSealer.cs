@@ -59,7 +59,8 @@ public sealed class ClusterSealer : IDisposable
         {
             throw new SealException(
                 SealFault.OtherKey,
-                $"The value was encrypted with key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, but this node has key {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter."
+                $"The value was encrypted with key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, but this node "
+                    + $"has key {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter."
             );
         }
 

@@ -11,7 +11,8 @@ internal static class IdentityChecks
         if (ClusterAuthority.ClusterIdOf(authority) != cluster.ClusterId)
         {
             throw new IdentityException(
-                $"In {folder}, ca.crt belongs to cluster {ClusterAuthority.ClusterIdOf(authority)} and cluster.json to {cluster.ClusterId}; restore both from one backup."
+                $"In {folder}, ca.crt belongs to cluster {ClusterAuthority.ClusterIdOf(authority)} and cluster.json to "
+                    + $"{cluster.ClusterId}; restore both from one backup."
             );
         }
 
@@ -19,7 +20,8 @@ internal static class IdentityChecks
         if (!check.IsMember)
         {
             throw new IdentityException(
-                $"In {folder}, node.crt does not match ca.crt and cluster.json. {check.Reason} Restore all three files from the same backup, or join again with a new token."
+                $"In {folder}, node.crt does not match ca.crt and cluster.json. {check.Reason} Restore all three files "
+                    + "from the same backup, or join again with a new token."
             );
         }
     }

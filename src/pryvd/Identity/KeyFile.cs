@@ -61,8 +61,8 @@ internal static class KeyFile
     {
         if (stat.Owner != user && stat.Owner != 0)
         {
-            return $"{path} belongs to user {stat.Owner}, and this daemon runs as user {user}: another user could replace the key. "
-                + $"If you trust its content: chown {user} {path}";
+            return $"{path} belongs to user {stat.Owner}, and this daemon runs as user {user}, so another user could replace "
+                + $"the key. If you trust the file, run: chown {user} {path}";
         }
 
         return (stat.Mode & GroupOrOthers) == 0

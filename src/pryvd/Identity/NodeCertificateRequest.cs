@@ -33,7 +33,7 @@ public sealed class NodeCertificateRequest
     {
         if (der.Length > MaxBytes)
         {
-            throw new IdentityException($"The certificate request has {der.Length} bytes; at most {MaxBytes} are read.");
+            throw new IdentityException($"The certificate request has {der.Length} bytes; at most {MaxBytes} are allowed.");
         }
 
         var publicKey = LoadChecked(der).PublicKey;

@@ -76,13 +76,13 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
                 PeerVerdict.Revoked,
                 certificate,
                 name,
-                "was revoked; the node was removed and must join again with a new token"
+                "was revoked. The node was removed and must join again with a new token"
             )
             : new PeerCheck(
                 PeerVerdict.Accepted,
                 name,
                 CertificateProfile.SerialOf(certificate),
-                $"The certificate names {name} and is valid."
+                $"The certificate of {name} is valid."
             );
     }
 

@@ -81,7 +81,7 @@ internal static class SealBox
         {
             throw new SealException(
                 SealFault.Unknown,
-                $"The sealed value has version {envelope[0]}, kind {envelope[1]}; expected version {Version}, kind {kind}."
+                $"The encrypted value has version {envelope[0]}, kind {envelope[1]}; expected version {Version}, kind {kind}."
             );
         }
     }

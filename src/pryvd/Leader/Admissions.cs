@@ -172,7 +172,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var cause = request switch
         {
             { Candidate: true } => "the cluster needed another Raft member",
-            { DiskMs: > 0 } => "the node's disk is an older copy",
+            { DiskMs: > 0 } => "the node's disk was restored from an older copy",
             _ => "the node's log was lost",
         };
         var envelope = RequestIds.Envelope("", actor, cause);

@@ -102,7 +102,7 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
                 Group = rule.Group,
                 Tags = { rule.Tags.Items.ToDictionary() },
             };
-            await ProposeAsync($"a rule of source {source.Name}", envelope => envelope.CommissionNode = command);
+            await ProposeAsync($"a rule of the discovery source {source.Name}", envelope => envelope.CommissionNode = command);
         }
     }
 

@@ -83,7 +83,7 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
             return;
         }
 
-        var cause = $"the HTTPS components of pryvd {LocalNodeInfo.Version}";
+        var cause = $"update of the HTTPS components to pryvd {LocalNodeInfo.Version}";
         if (current == recorded)
         {
             var writes = components.Zip(BuiltInSpecs.Value, (component, spec) => new ComponentWrite
@@ -130,7 +130,9 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
         }
 
         await ProposeAsync(
-            isChanged ? "the host names or the HTTPS settings may have changed" : "a host name does not reach the proxies yet",
+            isChanged
+                ? "the host names or the HTTPS settings may have changed"
+                : "the DNS record of a host name does not point to the proxies yet",
             envelope => envelope.ChangeComponent = new ChangeComponent { Name = FrontDoorFile.Certificates, RestartAll = true }
         );
         _checkedInputs = inputs;

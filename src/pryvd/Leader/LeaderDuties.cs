@@ -123,11 +123,11 @@ internal sealed class LeaderDuties(
         await TryAsync("starting scheduled backups", () => _backupScheduler.RunAsync(state));
         await TryAsync("the HTTPS components", () => _frontDoor.RunAsync(state));
         await TryAsync("pruning the records of removed users", () => _tombstonePruner.RunAsync(state));
-        await TryAsync("users on nodes that are short of resources", () => _userRebalancer.RunAsync(state));
-        await TryAsync("instances on nodes that are short of resources", () =>
+        await TryAsync("moving users away from overloaded nodes", () => _userRebalancer.RunAsync(state));
+        await TryAsync("moving instances away from overloaded nodes", () =>
             _instanceRebalancer.RunAsync(session.Store.Read().State)
         );
-        await TryAsync("stateless instances that share a node", _respreading.RunAsync);
+        await TryAsync("spreading stateless instances that share a node", _respreading.RunAsync);
         _discovery.StartDuePolls(state);
         return state.Nodes.Active.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
     }
@@ -139,7 +139,7 @@ internal sealed class LeaderDuties(
         if (!wasApart && session.Time.IsSkewed)
         {
             host.Logger.LogWarning(
-                "The nodes' clocks differ by days from the cluster time, {Time:u}; this node's clock shows {Clock:u}. "
+                "The nodes' clocks differ from the cluster time ({Time:u}) by days. This node's clock shows {Clock:u}. "
                     + "The cluster ignores the difference for an hour, in case the nodes' clocks are wrong. Check the nodes' "
                     + "time servers",
                 session.Time.Now,

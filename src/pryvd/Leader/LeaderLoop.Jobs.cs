@@ -89,7 +89,7 @@ public sealed partial class LeaderLoop
             _steps.Add(
                 Propose(
                     $"{job.Subjects[0].Split('/', 2)[^1]} "
-                        + $"{(job.Kind == RestoreJob.Kind.Name ? "is rolled back to its data from before the update" : "has to leave its node")}",
+                        + $"{(job.Kind == RestoreJob.Kind.Name ? "is rolled back to its data from before the update" : "must be moved to another node")}",
                     envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))
                 ),
                 0

@@ -181,7 +181,7 @@ public sealed partial class LeaderLoop
             && _freshAsOf >= previous.Since + HealthTiming.WaitFor(Timing.MaxLease)
         )
         {
-            _settleProposal = Propose("the previous timeout for marking the node as dead no longer applies", envelope =>
+            _settleProposal = Propose("the previous dead-node timeout no longer applies", envelope =>
                 envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previous.Ms }
             );
         }

@@ -168,7 +168,7 @@ public sealed partial class LeaderLoop(NodeId self)
         {
             Log(
                 warning: true,
-                $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; the stall does not count toward any timeout"
+                $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; this time is excluded from all timeouts"
             );
             _view = _view.ExcludePause(now - _now);
         }

@@ -258,8 +258,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         {
             null => null,
             { Code: not ReplyCodes.Ok } => reply.Message,
-            { Refused.Count: > 0 } =>
-                $"{reply.Refused.Count} of its items: {string.Join("; ", reply.Refused.Take(3).Select(item => item.Reason))}",
+            { Refused.Count: > 0 } => $"{reply.Refused.Count} of the changes in it: "
+                + $"{string.Join("; ", reply.Refused.Take(3).Select(item => item.Reason))}",
             _ => "",
         };
 

@@ -169,7 +169,7 @@ internal sealed class Members(NodeHost host)
         {
             // Remove the node from the cluster too, and not only from the Raft configuration. Otherwise the node would still be
             // shown as ready although it is no longer a Raft member.
-            return await DismissAsync(node.Name, "decommissioned", "the node's member was removed", actor);
+            return await DismissAsync(node.Name, "decommissioned", "the node was removed from the Raft group", actor);
         }
 
         RequireOtherVoter(session, member.Id);

@@ -38,7 +38,9 @@ internal static class ReportReader
             || report.RunId.Length > Names.MaxName
         )
         {
-            return $"a report may contain at most {MaxItems} statuses, lease claims and data folders, and {TagSet.MaxTags} tags; this report contains {report.Statuses.Count}, {report.Claims.Count}, {report.Homes.Count} and {report.Tags.Count}";
+            return $"a report may contain at most {MaxItems} statuses, lease claims and data folders, and {TagSet.MaxTags} "
+                + $"tags; this report contains {report.Statuses.Count}, {report.Claims.Count}, {report.Homes.Count} and "
+                + $"{report.Tags.Count}";
         }
 
         return TagSet.From(report.Tags).Validate();

@@ -42,7 +42,7 @@ internal sealed class UserTombstonePruner(MemberSession session)
         var envelope = RequestIds.Envelope(
             "",
             new Actor(session.NodeName, -1, 0),
-            "no backup is old enough to contain these users"
+            "no remaining backup can contain these removed users"
         );
         envelope.RemoveUsers = new RemoveUsers { Former = { old }, FormerBeforeMs = before };
         await LeaderCalls.ProposeAsync(session, envelope);

@@ -64,7 +64,7 @@ internal sealed class CollectorConnection(
         {
             batch.Lines.Add(
                 backlog.CreateNotice(
-                    "lines are missing here: they were deleted on their node before they were sent",
+                    "log lines are missing here: they were deleted on their node before they reached the log collector",
                     host.Clock.GetUtcNow().ToUnixTimeMilliseconds()
                 )
             );
@@ -89,7 +89,8 @@ internal sealed class CollectorConnection(
         {
             _lastWarned[name] = now;
             host.Logger.LogWarning(
-                "Log lines of {Name:l} were deleted before they were sent: the source writes more than {Most} MiB/s, or the collector was unreachable for too long",
+                "Log lines of {Name:l} were deleted before they were sent: the source writes more than {Most} MiB/s, "
+                    + "or the collector was unreachable for too long",
                 name,
                 BytesPerSecond >> 20
             );

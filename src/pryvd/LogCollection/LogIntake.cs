@@ -102,7 +102,8 @@ internal sealed class LogIntake
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,
-                    $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from {node.Datacenter}; {LogSettings.SendToKey} can allow it."
+                    $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from "
+                        + $"{node.Datacenter}. Set {LogSettings.SendToKey} to allow them."
                 )
             );
         }

@@ -14,7 +14,7 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(3);
 
     private static readonly ByteString OmittedLineText = ByteString.CopyFromUtf8(
-        "(line too long for the collector; 'pryvd logs' and journalctl show it on its node)"
+        "(line too long for the log collector; read it with 'pryvd logs', or with journalctl on its node)"
     );
 
     private long _lastPoll;

@@ -18,7 +18,7 @@ namespace Pryvd.Membership;
 internal static class CandidateFlow
 {
     private const string CheckpointBlockedMessage =
-        "This observer cannot become a Raft member now: a reader is blocking the checkpoint of its state database";
+        "This observer cannot become a Raft member now: a read in progress is blocking a checkpoint of its state database";
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 

@@ -25,7 +25,7 @@ internal static class DataReports
     {
         calls.Register<RecordOldDisk, WriteReply>(OldDiskMethod, (command, actor, _) =>
         {
-            var envelope = RequestIds.Envelope("", actor, "a standby has newer data than the node's disk");
+            var envelope = RequestIds.Envelope("", actor, "a standby on another node has newer data than this node's disk");
             envelope.RecordOldDisk = command;
             return ProposeAsync(host.RequireSession(), envelope, new NodeId(command.NodeId), actor);
         });
@@ -96,7 +96,7 @@ internal static class DataReports
         if (session.Store.Read().State.Nodes.Find(owner)?.Name != actor.Node)
         {
             throw new RpcException(
-                new Status(StatusCode.PermissionDenied, $"Node {actor.Node} may report only on its own data.")
+                new Status(StatusCode.PermissionDenied, $"Node {actor.Node} may report only on data that it stores itself.")
             );
         }
 

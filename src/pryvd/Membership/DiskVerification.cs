@@ -159,7 +159,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         if (isOld && DataHistories.AreKnown(state))
         {
             host.Logger.LogWarning(
-                "This disk was restored from an old image: a standby is newer than the instance's data on this node"
+                "This disk was restored from an old image: an instance's standby on another node has newer data"
             );
             var command = new RecordOldDisk { NodeId = _self.Value, DiskMs = Math.Max(1, homesMs!.Value) };
             command.Standbys.Add(standbys.ToDictionary(copy => $"{copy.Key}", copy => copy.Value));

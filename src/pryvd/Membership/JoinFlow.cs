@@ -117,7 +117,8 @@ internal static class JoinFlow
         throw new RpcException(
             new Status(
                 StatusCode.Unavailable,
-                $"No peer admitted this node. {string.Join("; ", failures)}. Check that the address is correct, that pryvd is running on the peer, and that its peer port is open. The token can be used again."
+                $"No peer admitted this node. {string.Join("; ", failures)}. Check that the address is correct, that "
+                    + "pryvd is running on the peer, and that its peer port is open. The token can be used again."
             )
         );
     }

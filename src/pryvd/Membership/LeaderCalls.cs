@@ -220,7 +220,8 @@ public sealed class LeaderCalls(NodeHost host)
         refused is StatusCode.InvalidArgument or StatusCode.Unimplemented
         && session.Store.Read().State.Nodes.Find(new Model.NodeId(leader.Node))
             is { CommandVersion: < CommandVersions.Known } older
-            ? $"{Model.Sentence.WithPeriod(message)} The leader, node {older.Name}, runs pryvd {CommandVersions.ReleaseOf(older)}: if this is a newer feature, upgrade that node first."
+            ? $"{Model.Sentence.WithPeriod(message)} The leader, node {older.Name}, runs pryvd "
+                + $"{CommandVersions.ReleaseOf(older)}. If this is a newer feature, upgrade that node first."
             : message;
 
     private static class Replies<TReply>

@@ -285,7 +285,7 @@ public sealed class NodeHost : IAsyncDisposable
         {
             if (session.Ended.IsCompleted)
             {
-                Logger.LogDebug(failure, "A background task ended when its cluster session closed");
+                Logger.LogDebug(failure, "A background task ended because the node's cluster session closed");
             }
             else
             {
@@ -322,7 +322,8 @@ public sealed class NodeHost : IAsyncDisposable
             }
 
             Logger.LogWarning(
-                "The cluster is in epoch {Epoch}; moving the state of epoch {Old} aside and downloading it again",
+                "The cluster is in epoch {Epoch}; setting aside the local state of epoch {Old} and downloading the "
+                    + "current state",
                 epoch.Value,
                 session.Epoch.Value
             );

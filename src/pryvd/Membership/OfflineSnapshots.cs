@@ -129,7 +129,8 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     private static Node FindNode(ClusterState state, string name) =>
         state.Nodes.FindActive(name)
         ?? throw new OfflineSnapshotException(
-            $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: {string.Join(", ", state.Nodes.Active.Select(n => n.Name))}."
+            $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: "
+                + $"{string.Join(", ", state.Nodes.Active.Select(n => n.Name))}."
         );
 
     private static ReadView Open(string folder, string file, out StateStore store)

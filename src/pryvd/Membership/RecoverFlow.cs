@@ -63,14 +63,16 @@ internal static class RecoverFlow
             if (answer.Epoch > session.LogIdentity.Epoch.Value)
             {
                 throw Errors.Conflict(
-                    $"Node {answer.Node} is already in epoch {answer.Epoch}, so the cluster has already been recovered. Let this node rejoin: {session.Context.HowToRejoin}"
+                    $"Node {answer.Node} is already in epoch {answer.Epoch}, so the cluster has already been recovered. "
+                        + $"Let this node rejoin: {session.Context.HowToRejoin}"
                 );
             }
 
             if (answer.LeaderAddress.Length > 0)
             {
                 throw Errors.Conflict(
-                    $"Node {answer.Node} reports a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix the network between the leader and this node instead."
+                    $"Node {answer.Node} reports a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix "
+                        + "the network between the leader and this node instead."
                 );
             }
         }
@@ -94,7 +96,8 @@ internal static class RecoverFlow
         catch (RpcException rejection) when (rejection.StatusCode == StatusCode.PermissionDenied)
         {
             throw Errors.Conflict(
-                $"The cluster is running without this node, and a recovery here would create a second cluster. The node at {member.Address} says: {rejection.Status.Detail}"
+                "The cluster is running without this node, and a recovery here would create a second cluster. The node "
+                    + $"at {member.Address} says: {rejection.Status.Detail}"
             );
         }
         catch (RpcException)

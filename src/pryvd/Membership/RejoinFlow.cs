@@ -112,7 +112,7 @@ internal static class RejoinFlow
             {
                 hasWarned = true;
                 host.SetError(
-                    $"{host.Error} No leader has answered for a minute, and only a leader can readmit this node. Start "
+                    $"{host.Error} This node cannot rejoin without a leader, and none has answered for a minute. Start "
                         + "any other nodes that are down. If no node is down, or most voters are permanently lost, run "
                         + "'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's "
                         + "data, and this node rejoins automatically."

@@ -40,13 +40,14 @@ internal static class MetricDefinitions
         InCluster("pryvd_is_leader", "Whether the node is the leader.", s => s.Leads ? 1 : 0),
         InCluster(
             "pryvd_state_age_seconds",
-            "Time since the node last had all committed entries. A growing value means that the node is lagging.",
+            "Time since the node was last up to date with the committed log. A growing value means that the node is lagging.",
             s => s.Age?.TotalSeconds
         ),
         InCluster("pryvd_raft_term", "Current Raft term. Increases by one or more with each election.", s => s.Term.Value),
         InCluster(
             "pryvd_raft_commit_index",
-            "Index of the newest log entry that the node knows to be committed. Its rate is the writes per second.",
+            "Index of the newest log entry that the node knows to be committed. The rate of this metric is the number "
+                + "of writes per second.",
             s => s.Commit.Value
         ),
         InCluster("pryvd_raft_applied_index", "Index of the newest log entry applied to the node's state.", s =>
@@ -189,7 +190,7 @@ internal static class MetricDefinitions
         ),
         Gauge(
             "pryvd_notices",
-            "Number of alerts by kind. Counts the problems shown by pryvd status that do not resolve automatically.",
+            "Number of alerts by kind. An alert is a problem in pryvd status that needs an operator.",
             ["kind"],
             s =>
                 CountByState<NoticeKind>(

@@ -29,8 +29,8 @@ public static class OperatePermission
         {
             null or Yes => null,
             No when node is null or { Role: NodeRole.Observer } => null,
-            No =>
-                $"Node {node.Name} can become a voter, and voters store the cluster's keys. Remove it and let it join again with a token from 'pryvd token create --role observer'.",
+            No => $"Node {node.Name} can become a voter, and voters store the cluster's keys. Remove it and let it join "
+                + "again with a token from 'pryvd token create --role observer'.",
             var other => $"{Key} must be {Yes} or {No}, not '{Clip.To(other, Names.MaxName)}'.",
         };
 }

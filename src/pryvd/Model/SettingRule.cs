@@ -198,9 +198,13 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         }
 
         var known = All.Where(rule => rule.Since <= clusterVersion).ToList();
+        var receivers = clusterVersion >= ReceiverSetting.Since ? $"{ReceiverSetting.Prefix}NAME, " : "";
+        var prefixes = hasSources
+            ? $", {SourceSetting.Prefix}NAME, {receivers}{LogSettings.SendToKey} and {BackupSettings.Prefix}*"
+            : "";
         return known.Find(rule => rule.Key == name.Key) is { } rule
             ? rule.Validate(json)
-            : $"there is no setting {name.Key}; settings are {string.Join(", ", known.Select(other => other.Key))}{(hasSources ? $", {SourceSetting.Prefix}NAME, {(clusterVersion >= ReceiverSetting.Since ? $"{ReceiverSetting.Prefix}NAME, " : "")}{LogSettings.SendToKey} and {BackupSettings.Prefix}*" : "")}";
+            : $"there is no setting {name.Key}; settings are {string.Join(", ", known.Select(other => other.Key))}{prefixes}";
     }
 
     /// <summary>Returns the cluster version that introduced a setting, or 1 for any other variable.</summary>
@@ -254,10 +258,12 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
         if (IsTime)
         {
-            return $"{Key} must be a duration with a unit, from {Quantities.Time((int)Minimum)} to {Quantities.Time((int)Maximum)}, such as 5m (default {Quantities.Time((int)Default)})";
+            return $"{Key} must be a duration with a unit, from {Quantities.Time((int)Minimum)} to "
+                + $"{Quantities.Time((int)Maximum)}, such as 5m (default {Quantities.Time((int)Default)})";
         }
 
-        return $"{Key} must be {(OddOnly ? "an odd" : "a whole")} number from {Minimum} to {Maximum} (default {DefaultText ?? Default.ToString(CultureInfo.InvariantCulture)})";
+        var kind = OddOnly ? "an odd" : "a whole";
+        return $"{Key} must be {kind} number from {Minimum} to {Maximum} (default {DefaultText ?? Default.ToString(CultureInfo.InvariantCulture)})";
     }
 
     private bool TryParse(string json, out long value) =>

@@ -147,7 +147,8 @@ public sealed record Settings
     private string? ValidateTiming() =>
         ElectionMs >= MinHeartbeatsPerElection * HeartbeatMs
             ? null
-            : $"{SettingRule.ElectionMs.Key} ({ElectionMs}) must be at least three times {SettingRule.HeartbeatMs.Key} ({HeartbeatMs}); set both in one command";
+            : $"{SettingRule.ElectionMs.Key} ({ElectionMs}) must be at least three times {SettingRule.HeartbeatMs.Key} "
+                + $"({HeartbeatMs}); set both in one command";
 
     private string? ValidatePorts() =>
         PortsFirst <= PortsLast

@@ -40,7 +40,8 @@ public sealed class TagSet : IEquatable<TagSet>
         {
             if (!Names.IsName(key) || value.Length > MaxValue)
             {
-                return $"tag '{Clip.To(key, Names.MaxName)}' is not valid: a key has letters, digits and ._- (at most {Names.MaxName}), a value at most {MaxValue} characters";
+                return $"tag '{Clip.To(key, Names.MaxName)}' is not valid: a key has letters, digits and ._- (at most "
+                    + $"{Names.MaxName}), a value at most {MaxValue} characters";
             }
         }
 

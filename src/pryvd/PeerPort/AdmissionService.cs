@@ -24,7 +24,8 @@ internal sealed class AdmissionService(NodeHost host, LeaderCalls leader) : Admi
             throw new RpcException(
                 new Status(
                     StatusCode.FailedPrecondition,
-                    $"The joining node uses protocol version {request.ProtocolVersion}, but the cluster supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; install the cluster's version on it."
+                    $"The joining node uses protocol version {request.ProtocolVersion}, but the cluster supports "
+                        + $"{PeerProtocol.Oldest} to {PeerProtocol.Version}; install the cluster's version on it."
                 )
             );
         }
@@ -32,7 +33,8 @@ internal sealed class AdmissionService(NodeHost host, LeaderCalls leader) : Admi
         if (request.CalculateSize() > MaxRequestBytes)
         {
             throw Errors.Invalid(
-                $"The join request has {request.CalculateSize()} bytes, but the limit is {MaxRequestBytes}; give the node fewer variables and set the others later."
+                $"The join request has {request.CalculateSize()} bytes, but the limit is {MaxRequestBytes}; give the "
+                    + "node fewer variables and set the others later."
             );
         }
 

@@ -180,7 +180,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     {
         if (host.Session != session)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "This node has started a new session."));
+            throw new RpcException(new Status(StatusCode.Unavailable, "This node has restarted its cluster session."));
         }
     }
 
@@ -215,7 +215,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,
-                    $"Node {known.Name} joined as an observer and has the tag operate=no, so it takes no part in elections."
+                    $"Node {known.Name} joined as an observer and is read-only (tag operate=no), so it cannot vote in "
+                        + "elections."
                 )
             );
         }

@@ -47,7 +47,8 @@ internal sealed class PeerAccess(NodeHost host)
                 && NodeTransactionExtensions.MayBePrunedRevocation(view.State, certificate!.NotAfter.ToUniversalTime())
             )
             ? throw Deny(
-                $"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To rejoin, run 'pryvd leave --force' on that node and join with a new token."
+                $"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To "
+                    + "rejoin, run 'pryvd leave --force' on that node and join with a new token."
             )
             : check.Name.NodeId;
     }

@@ -50,7 +50,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,
-                    $"Node {sender} is not a voter; only voters hold and distribute the keys."
+                    $"Node {sender} is not a voter; only voters store and distribute the cluster's keys."
                 )
             );
         }

@@ -60,7 +60,10 @@ internal static class SessionCheck
             }
 
             throw new RpcException(
-                new Status(StatusCode.Unavailable, $"This node is still in the older epoch {session.Epoch} and cannot continue.")
+                new Status(
+                    StatusCode.Unavailable,
+                    $"This node is still in the older cluster epoch {session.Epoch} and must rejoin."
+                )
             );
         }
     }

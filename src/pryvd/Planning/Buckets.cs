@@ -109,8 +109,8 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}, and {assignment.Instance} is the primary. A job first switches over to another replica, as "
-                    + "soon as one is healthy"
+                $"{reason}, and {assignment.Instance} is the primary. A job switches over to another replica as soon as "
+                    + "one is healthy"
             );
         }
 
@@ -126,7 +126,8 @@ internal static class Buckets
     /// </summary>
     private static string DescribeRemainingData(PlanInput input, Assignment assignment) =>
         assignment is { Spec.KeepsData: true, HomeMade: true }
-            ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later {assignment.Instance} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
+            ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later "
+                + $"{assignment.Instance} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
             : "";
 
     private static string DescribeRemainingUsers(PlanInput input, InstanceId instance) =>
@@ -180,7 +181,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Keep,
-                "the instance has run once and is not started again, even if its node fails"
+                "the run-once instance has finished and is not started again, even if its node fails"
             );
         }
 
@@ -245,8 +246,8 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"node {node} was removed from the cluster, and {primary.Instance}, from which this replica would copy "
-                    + "its data, is not running"
+                $"node {node} was removed from the cluster, and this replica cannot copy its data because "
+                    + $"{primary.Instance} is not running"
             );
         }
 
@@ -291,7 +292,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.WaitForHome,
-                $"the instance's home node {node.Name} is dead; {DescribeHomePolicy(input, assignment)}"
+                $"node {node.Name}, which has the instance's data, is dead; {DescribeHomePolicy(input, assignment)}"
             ),
             NodeState.Draining when component.Spec.Schedule is not null && assignment.Wanted => ScheduledRuns.Classify(
                 input,
@@ -314,7 +315,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.WaitForHome,
-                $"node {node.Name} is draining; a job moves the instance with its data as soon as another node can accept it"
+                $"node {node.Name} is draining. A job moves the instance with its data as soon as another node can accept it"
             ),
             NodeState.Draining or NodeState.Ready when component.Spec.Schedule is not null => ScheduledRuns.Classify(
                 input,
@@ -328,7 +329,7 @@ internal static class Buckets
                 component,
                 assignment,
                 assignment.Wanted ? Bucket.Stop : Bucket.WaitForHome,
-                $"the instance's home node {node.Name} is being decommissioned, with its data"
+                $"node {node.Name}, which has the instance's data, is being decommissioned"
             ),
             _ when assignment.Wanted && assignment.SpecVersion == component.Version => new ClassifiedInstance(
                 assignment.Instance,
@@ -359,9 +360,10 @@ internal static class Buckets
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
                     + $"down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
             ({ } standbyNode, _) =>
-                "the 'home' setting makes the instance wait until the node is back. 'pryvd component failover "
-                    + $"{assignment.Instance}' starts the instance from its standby on node {input.NameOf(standbyNode)}",
-            _ => "the 'home' setting makes the instance wait until the node is back",
+                "automatic failover is off: the 'home' setting makes the instance wait until the node is back. 'pryvd "
+                    + $"component failover {assignment.Instance}' starts the instance from its standby on node "
+                    + $"{input.NameOf(standbyNode)}",
+            _ => "automatic failover is off: the 'home' setting makes the instance wait until the node is back",
         };
 
     /// <summary>
@@ -384,7 +386,8 @@ internal static class Buckets
                 $"its standby on node {standbyNode} was made before the instance's data was last replaced. {failover} "
                     + "would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>
-                $"its standby on node {standbyNode} is too old for an automatic failover. {failover} accepts the loss",
+                $"its standby on node {standbyNode} is too old for an automatic failover. Run {failover} to fail over "
+                    + "anyway and lose the newer writes",
             _ => null,
         };
     }
@@ -434,7 +437,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that it has stopped"
+                $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that the instance has stopped"
             );
 
     /// <summary>

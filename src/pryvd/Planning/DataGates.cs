@@ -46,9 +46,9 @@ internal static class DataGates
         {
             var isAbandoned = JobRules.OpenJobOn(builder.Input.State, item.Instance) is null;
             var reason = isAbandoned
-                ? $"the instance's data was never copied; 'pryvd component delete {item.Component.Name} --purge' deletes "
-                    + "the clone"
-                : "the instance's data is being copied from the original";
+                ? $"the clone never received its data; 'pryvd component delete {item.Component.Name} --purge' deletes the "
+                    + "clone"
+                : "the instance's data is being copied from the original component";
             builder.Wait(item, reason, isAbandoned);
             return false;
         }
@@ -82,8 +82,8 @@ internal static class DataGates
 
         var reason = $"the instance's data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
         var advice =
-            $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
-            + $"'pryvd component rollback {item.Component.Name} --to {item.Component.Version}' continues with the newer data";
+            $"restore a backup with 'pryvd backup restore {item.Instance}', or keep the newer data with 'pryvd "
+            + $"component rollback {item.Component.Name} --to {item.Component.Version}'";
         builder.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsOperator: error is not null);
         return false;
     }
@@ -120,7 +120,7 @@ internal static class DataGates
         }
 
         return DataRollbacks.AwaitsCatchUp(input.State, component, assignment, standby)
-            ? $"{reason}; its standby is catching up"
+            ? $"{reason}; its standby copy is being updated"
             : null;
     }
 
@@ -160,7 +160,7 @@ internal static class DataGates
     }
 
     private static string CopyWait(PlanInput input, Assignment assignment) =>
-        $"{assignment.Instance} is stopped until a copy of its data is kept{Error(input, assignment)}";
+        $"{assignment.Instance} is stopped until its data has been copied for a possible rollback{Error(input, assignment)}";
 
     private static string Error(PlanInput input, Assignment assignment)
     {

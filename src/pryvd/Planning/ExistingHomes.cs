@@ -49,7 +49,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return Obstacle.Find(home, spec, instance, parallel: null) is { } obstacle
                 ? new Placement(
                     null,
-                    $"its data is on node {home.Node.Name}, which cannot accept the instance now: {obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}",
+                    $"its data is on node {home.Node.Name}, which cannot accept the instance now: "
+                        + $"{obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}",
                     !home.IsInTransition
                 )
                 : new Placement(home, null);
@@ -64,9 +65,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         {
             return new Placement(
                 null,
-                "the instance's data is on each of the nodes "
-                    + $"{string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one copy can be used; move "
-                    + $"homes/{instance} away on the other nodes",
+                $"several nodes have data of the instance ({string.Join(", ", homes.Select(slot => slot.Node.Name))}), "
+                    + $"but only one copy can be used. Move homes/{instance} away on the other nodes",
                 true
             );
         }
@@ -103,9 +103,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         }
 
         var waits = standbyNode is null
-            ? $"the instance's data folder was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
-            : "the node with the instance's data no longer exists. Before the instance can fail over to its standby on "
-                + $"{standbyNode.Node.Name}, it must be assigned to another node";
+            ? $"the instance's data folder was on node {input.NameOf(orphaned.Node)}, which cannot run the instance now"
+            : "the node with the instance's data no longer exists. The instance must be assigned to another node before "
+                + $"it can fail over to its standby on {standbyNode.Node.Name}";
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
 
@@ -121,7 +121,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return $". {advice}";
         }
 
-        var goal = hasStandby ? "continue from its standby" : "start without the data";
+        var goal = hasStandby ? "fail over to its standby" : "start with an empty data folder";
         var action = node.IsUnresponsive
             ? $"run 'pryvd node decommission {node.Name}'"
             : $"move homes/{instance} away on that node";

@@ -19,7 +19,7 @@ internal static class MovePlanner
         {
             if (busy is not null && item.Assignment!.Wanted)
             {
-                builder.Wait(item, $"{item.Reason}; one instance at a time: after {busy.Instance}");
+                builder.Wait(item, $"{item.Reason}; one instance at a time, so this one waits for {busy.Instance}");
             }
             else if (Move(builder, item) || !item.Assignment!.Wanted)
             {
@@ -78,7 +78,7 @@ internal static class MovePlanner
             return false;
         }
 
-        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: stopped on this node, to continue on another node");
+        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: the instance is stopped here and will start on another node");
         return true;
     }
 }

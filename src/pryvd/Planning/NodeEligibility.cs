@@ -29,7 +29,7 @@ internal static class NodeEligibility
 
         if (!node.Has(Duty.Worker))
         {
-            return "the node is not a worker";
+            return "the node does not have the worker duty";
         }
 
         if (input.View.Find(node.Id) is not { } view)

@@ -107,7 +107,7 @@ internal sealed class NodeSearch
             .Select(group => $"{group.Count()}: {group.Key}")
             .Take(5)
             .ToList();
-        return reason.Count == 0 ? "there is no node" : $"no node can take it ({string.Join("; ", reason)})";
+        return reason.Count == 0 ? "the cluster has no nodes" : $"no node can take it ({string.Join("; ", reason)})";
     }
 
     /// <summary>

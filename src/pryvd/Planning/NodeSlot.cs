@@ -97,7 +97,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
         }
 
         return wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + current.MemoryMb
-            ? $"too little memory is left ({wanted.MemoryMb} MiB are needed)"
+            ? $"not enough memory is free ({wanted.MemoryMb} MiB are needed)"
             : null;
     }
 

@@ -147,7 +147,7 @@ internal sealed class PlanBuilder
                     Bucket = Bucket.Keep,
                 },
                 DecisionAction.CopyKept,
-                $"node {Input.NameOf(node)} has a copy of its data"
+                $"node {Input.NameOf(node)} has a copy of the instance's data"
             );
             _decisions[^1] = _decisions[^1] with { Node = node, CopySnapshotTimeMs = snapshotTimeMs };
         }
@@ -181,7 +181,8 @@ internal sealed class PlanBuilder
 
         Wait(
             item,
-            $"{item.Reason}; its '{HookNames.Release}' hook runs first{(releasing is null ? "" : $", on {releasing.Instance}")}"
+            $"{item.Reason}; its '{HookNames.Release}' hook must run "
+                + $"first{(releasing is null ? "" : $", on {releasing.Instance}")}"
         );
         return true;
     }
@@ -288,8 +289,8 @@ internal sealed class PlanBuilder
                 home,
                 ports,
                 placement.IsWithoutData
-                    ? $"no node has the instance's data folder; the instance waits on node {home.Node.Name} until its "
-                        + "standby or a backup is restored"
+                    ? $"no node has the instance's data folder. The instance waits on node {home.Node.Name} until you "
+                        + "restore its standby or a backup"
                     : $"{LegacyPhrases.DataOnNode} {home.Node.Name}, and it continues with that data"
             );
             _decisions[^1] = _decisions[^1] with { IsDataOnNode = !placement.IsWithoutData };

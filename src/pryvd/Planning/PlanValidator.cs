@@ -86,7 +86,8 @@ public static class PlanValidator
         );
         var parallel = component.Spec.Update?.Parallel ?? 1;
         return stopping > 0 && stopping + down > parallel
-            ? $"{component.Name} would have {stopping + down} instances down for its update; {parallel} are allowed"
+            ? $"{component.Name} would have {stopping + down} instances down for its update, but at most {parallel} are "
+                + "allowed"
             : null;
     }
 
@@ -103,15 +104,15 @@ public static class PlanValidator
 
         if ((assignment?.Changed ?? Pryv.Consensus.LogIndex.Zero) != decision.AssignmentChanged)
         {
-            return "the instance's assignment has changed since this change was planned";
+            return "the instance's placement or state has changed since this change was planned";
         }
 
         return decision.Reason.Length == 0
-            ? "the planned change does not state a reason"
+            ? "the planned change has no reason text"
             : decision.Action switch
             {
                 DecisionAction.Place => ValidatePlace(input, decision, component, assignment),
-                _ when assignment is null => "the instance has no assignment",
+                _ when assignment is null => "the instance is not assigned to a node",
                 DecisionAction.Remove
                     when component is { Deleting: false, Spec.OnEachNode: false } && component.Spec.Has(decision.Instance) =>
                     "it is wanted",
@@ -130,7 +131,7 @@ public static class PlanValidator
                 DecisionAction.Promote => ValidatePromote(input, decision, component, assignment),
                 DecisionAction.InSync or DecisionAction.OutOfSync => assignment.Role != InstanceRole.Follower
                 || assignment.InSync == (decision.Action == DecisionAction.InSync)
-                    ? "the instance is not a follower, or its sync state is already recorded"
+                    ? "the instance is not a follower replica, or its replication state is already recorded"
                     : null,
                 DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "the instance is not a primary",
                 DecisionAction.Standby when decision.Node == assignment.History.PreviousStandby => null,
@@ -149,7 +150,7 @@ public static class PlanValidator
     {
         if (component.Stopped || component.Deleting || !component.Spec.Has(decision.Instance))
         {
-            return "the instance should not run";
+            return "the instance is configured to be stopped";
         }
 
         if (
@@ -159,7 +160,8 @@ public static class PlanValidator
             || !node.Has(Duty.Worker)
         )
         {
-            return "the instance's node is not ready, is cordoned, is not a worker, or has changed since this change was planned";
+            return "the instance's node is not ready, is cordoned, lacks the worker duty, or has changed since this change "
+                + "was planned";
         }
 
         if (input.View.Find(node.Id) is null || input.View.SilenceOf(node.Id, input.Now) >= input.Timing.Dead)
@@ -202,7 +204,7 @@ public static class PlanValidator
     {
         if (decision.Node == assignment.Node)
         {
-            return "the target node stores the instance's own data";
+            return "the standby cannot be on the node that stores the instance's live data";
         }
 
         if (decision.Node == assignment.Standby)
@@ -285,7 +287,7 @@ public static class PlanValidator
         return ValidateStopped(input, assignment)
             ?? (
                 assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy
-                    ? "the instance's data is on its current node"
+                    ? "the instance cannot be reassigned, because its data is on its current node"
                     : null
             );
     }
@@ -337,7 +339,7 @@ public static class PlanValidator
                 || decision.Ports.Count != StandIns.WithSparePorts(spec).Count
             )
             {
-                yield return $"{decision.Instance} does not get the ports of its spec";
+                yield return $"{decision.Instance} is not assigned the ports that its component file lists";
             }
         }
 

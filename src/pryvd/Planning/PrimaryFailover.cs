@@ -176,7 +176,7 @@ internal static class PrimaryFailover
             last > position
                 ? string.Create(
                     CultureInfo.InvariantCulture,
-                    $", and {primary.Instance} was at position {last} in its last report, so the writes in between are lost"
+                    $", but {primary.Instance} last reported position {last}, so the writes between these positions are lost"
                 )
                 : "";
         return string.Create(CultureInfo.InvariantCulture, $"it is the most up-to-date copy, at position {position}{lost}");

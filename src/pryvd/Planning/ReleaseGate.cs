@@ -45,7 +45,8 @@ internal static class ReleaseGate
         );
         return first is null || first.Name == component.Name
             ? null
-            : $"{first.Name} was applied together with this component, and the release of {first.Name} must succeed first";
+            : $"{first.Name} was applied together with this component, and the release steps of {first.Name} must succeed "
+                + "first";
     }
 
     /// <summary>

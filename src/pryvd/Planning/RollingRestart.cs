@@ -40,7 +40,9 @@ internal static class RollingRestart
         waiting
             .Skip(1)
             .ToList()
-            .ForEach(entry => builder.Wait(entry.Item, $"{entry.Why}; one instance at a time: after {next.Instance}"));
+            .ForEach(entry =>
+                builder.Wait(entry.Item, $"{entry.Why}; one instance at a time, so this one waits for {next.Instance}")
+            );
     }
 
     /// <summary>
@@ -79,7 +81,8 @@ internal static class RollingRestart
         if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Second) is { } behind)
         {
             return (
-                $"node {behind.Name} has an older version, so restart the component manually with 'pryvd component restart'",
+                $"node {behind.Name} runs an older version of pryvd, so restart the component manually with 'pryvd "
+                    + "component restart'",
                 false
             );
         }

@@ -83,7 +83,7 @@ internal static class RollingUpdate
             {
                 ByTime = true,
             },
-            $"{item.Reason}; first another replica takes over from {primary.Instance}, which is no longer needed"
+            $"{item.Reason}; another replica must first take over from {primary.Instance}, which is no longer needed"
         );
         return true;
     }
@@ -180,7 +180,8 @@ internal static class RollingUpdate
             {
                 builder.Wait(
                     item,
-                    $"{item.Reason}; {(free == 1 ? "one instance" : $"{free} instances")} at a time: after {string.Join(", ", updated.Select(other => other.Instance))}"
+                    $"{item.Reason}; {(free == 1 ? "one instance" : $"{free} instances")} at a time, so this one waits "
+                        + $"for {string.Join(", ", updated.Select(other => other.Instance))}"
                 );
             }
         }
@@ -216,7 +217,7 @@ internal static class RollingUpdate
         // start the new process before stopping the old one.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
-            var reason = $"{item.Reason}, which runs the same process, so the instance is not restarted";
+            var reason = $"{item.Reason}. The process settings are unchanged, so the instance is not restarted";
             builder.Decide(item, DecisionAction.Update, reason, ports);
         }
 
@@ -241,7 +242,7 @@ internal static class RollingUpdate
             builder.Decide(
                 item,
                 DecisionAction.Stop,
-                $"{item.Reason}, which needs a lease. The instance is restarted once, because its current process has no lease"
+                $"{item.Reason}, which uses automatic failover. The instance is restarted once so that its process gets a lease"
             );
             return true;
         }
@@ -259,7 +260,7 @@ internal static class RollingUpdate
         }
         else if (item.Component.Spec.IsLeased && !assignment.Spec.IsLeased && !builder.Input.IsStopped(assignment))
         {
-            builder.Wait(item, $"{item.Reason}: waiting until node {slot.Node.Name} reports that it has stopped");
+            builder.Wait(item, $"{item.Reason}: waiting until node {slot.Node.Name} reports that the instance has stopped");
         }
         else
         {
@@ -327,7 +328,7 @@ internal static class RollingUpdate
         // The code below can be removed in version 0.6. It is needed only for clusters in which some nodes still run version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
-            const string copying = "the instance's data is first copied for a possible rollback";
+            const string copying = "the instance's data is being copied so that the update can be rolled back";
             if (assignment.Standby is null)
             {
                 return $"{copying}; no other node has a standby of the instance yet";
@@ -342,10 +343,10 @@ internal static class RollingUpdate
         }
 
         return DataRollbackScheduler.LastFailedJob(builder.Input.State, item.Component, assignment) is { } job
-            ? $"the instance's data from before the update must be restored first, and job {job.Id} failed to do that "
-                + $"({job.Message}). The restore is retried every 10 minutes; "
-                + $"'pryvd component rollback {item.Component.Name}' rolls back without the data"
-            : "the instance's data from before the update is restored first";
+            ? $"job {job.Id} failed to restore the instance's data from before the update ({job.Message}). The restore is "
+                + "retried every 10 minutes. To roll back without restoring the data, run 'pryvd component rollback "
+                + $"{item.Component.Name}'"
+            : "the instance's data is being restored to its state before the update";
     }
 
     private static void Change(NodeSlot slot, Action<NodeSlot> change)
@@ -370,7 +371,7 @@ internal static class RollingUpdate
     /// </summary>
     private static bool TryMoveAway(PlanBuilder builder, ClassifiedInstance item, string obstacle)
     {
-        var reason = $"{item.Reason}, which does not fit node {builder.Input.NameOf(item.Assignment!.Node)}: {obstacle}";
+        var reason = $"{item.Reason}, which cannot run on node {builder.Input.NameOf(item.Assignment!.Node)}: {obstacle}";
         if (!Buckets.IsMovable(item.Component, item.Assignment) || !builder.HasDestination(item))
         {
             builder.Wait(

@@ -70,7 +70,7 @@ internal static class StandbyPlanner
             builder.AssignStandby(
                 item,
                 successor,
-                $"node {successor.Node.Name} has a complete copy of its standby",
+                $"node {successor.Node.Name} has a complete standby copy of the instance",
                 DecisionAction.StandbyReady
             );
             return;
@@ -84,7 +84,7 @@ internal static class StandbyPlanner
             builder.AssignStandby(
                 item,
                 previous,
-                $"the instance's data folder is unavailable, and only node {previous.Node.Name} has a complete standby"
+                $"the instance's data folder is unavailable, and only node {previous.Node.Name} has a complete standby copy"
             );
             return;
         }
@@ -113,12 +113,12 @@ internal static class StandbyPlanner
 
         if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is { } behind)
         {
-            return $"the instance gets a standby when node {behind.Name} has a newer version";
+            return $"the instance gets a standby when pryvd on node {behind.Name} is upgraded";
         }
 
         return Best(builder, assignment, []) is null
-            ? "no other node can store a standby of the instance"
-            : "the instance will get a standby shortly";
+            ? "no other node can store the instance's standby copy"
+            : "a standby of the instance will be created shortly";
     }
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
@@ -140,7 +140,7 @@ internal static class StandbyPlanner
 
     private static string ChangeReason(PlanInput input, Assignment assignment) =>
         assignment.Standby is { } standbyNode
-            ? $"the standby moves away from node {input.NameOf(standbyNode)}, which "
+            ? $"the standby is moved to another node, because node {input.NameOf(standbyNode)} "
                 + $"{WhyUnsuitable(input, assignment, standbyNode)}"
             : "the instance needs a standby";
 

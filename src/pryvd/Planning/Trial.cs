@@ -44,7 +44,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
 
         if (isChecksOnly && (status?.Reason == StatusReason.ChecksAwaited || !HasReported(builder, assignment)))
         {
-            return new Trial(item, TrialResult.Trying, $"waiting until the changed checks of {item.Instance} have passed");
+            return new Trial(item, TrialResult.Trying, $"waiting until the changed health checks of {item.Instance} have passed");
         }
 
         return
@@ -93,7 +93,8 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             ? new Trial(
                 item,
                 TrialResult.Failed,
-                $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after it was updated to version {version}{DetailSuffix(status)}"
+                $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after "
+                    + $"it was updated to version {version}{DetailSuffix(status)}"
             )
             : new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} is healthy with version {version}");
     }

@@ -30,7 +30,7 @@ internal static class UnsetVariables
                     yield return new PlanWait(
                         instance,
                         Bucket.Wait,
-                        $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.LooksSecret) ? ", and --secret for passwords" : "")}")}"
+                        $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {HowToSet(unset)}"
                     )
                     {
                         UnsetVariables = unset,
@@ -65,4 +65,16 @@ internal static class UnsetVariables
                 )
                 .Select(item => item.Key),
         ];
+
+    private static string HowToSet(List<string> unset)
+    {
+        if (unset.Count == 1)
+        {
+            return $"this variable with '{SecretNames.CommandFor(unset[0])}'";
+        }
+
+        return unset.Exists(SecretNames.LooksSecret)
+            ? "these variables with 'pryvd var set', and --secret for passwords"
+            : "these variables with 'pryvd var set'";
+    }
 }

@@ -47,7 +47,8 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         {
             return new UpdateGate(
                 0,
-                $"the update is halted, because {failed.Reason}; no earlier version is known to have run, so there is no automatic rollback"
+                $"the update is halted, because {failed.Reason}. It is not rolled back automatically, because no "
+                    + "earlier version is known to have run"
             );
         }
 
@@ -69,10 +70,11 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         if (component.Spec.EffectiveUpdatePolicy is not { Verify: not null, Canaries: > 0 })
         {
             return remaining == 0 || component.Spec.EffectiveUpdatePolicy.Canaries == 0
-                ? Promote(builder, component, "no instance is waiting for a canary")
+                ? Promote(builder, component, "the update is not waiting for a canary instance")
                 : new UpdateGate(
                     0,
-                    $"healthy on {Names(trials)}; 'pryvd component promote {component.Name}' continues, 'pryvd component rollback {component.Name}' rolls back"
+                    $"the new version is healthy on {Names(trials)}. Continue with 'pryvd component promote "
+                        + $"{component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
                 );
         }
 

@@ -12,7 +12,8 @@ internal static class Errors
         new(
             new Status(
                 StatusCode.Unavailable,
-                $"{what}: no leader can be reached from this node. Run 'pryvd status' to see why and what to do. Reads with --stale use this node's local state."
+                $"{what}: no leader can be reached from this node. Run 'pryvd status' to see why and what to do. Reads "
+                    + "with --stale use this node's local state."
             )
         );
 

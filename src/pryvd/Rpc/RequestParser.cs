@@ -8,10 +8,13 @@ internal static class RequestParser
 {
     /// <summary>Parses an instance id.</summary>
     /// <exception cref="Grpc.Core.RpcException">The text is not an instance id.</exception>
-    public static InstanceId ParseInstance(string text) =>
-        InstanceId.TryParse(text, out var instance)
+    public static InstanceId ParseInstance(string text)
+    {
+        var example = SpecRules.IsComponentName(text) ? text : "core";
+        return InstanceId.TryParse(text, out var instance)
             ? instance
             : throw Errors.Invalid(
-                $"'{Clip.To(text, Names.MaxName)}' is not a valid instance. Use COMPONENT/NUMBER, such as {(SpecRules.IsComponentName(text) ? text : "core")}/0."
+                $"'{Clip.To(text, Names.MaxName)}' is not a valid instance. Use COMPONENT/NUMBER, such as {example}/0."
             );
+    }
 }

@@ -22,8 +22,8 @@ public sealed class SessionException(string message) : Exception(message)
     /// <param name="state">The cluster state stored on the disk.</param>
     public static SessionException ForOutdatedDisk(DataFolder folder, ClusterState state) =>
         new(
-            "This disk was restored from an old image and lacks data that this node had before. The node fetches the "
-                + "cluster state from the other nodes. The data of its instances is as old as the disk."
+            "This disk was restored from an old image, and recent data is missing. The node fetches the cluster state "
+                + "from the other nodes. The data of its instances is as old as the disk."
         )
         {
             DiskMs = Math.Max(1, HomesLastUsedFile.Read(folder) ?? state.TimeMs),

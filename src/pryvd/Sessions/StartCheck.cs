@@ -57,8 +57,9 @@ internal static class StartCheck
 
     /// <summary>Returns the error message for a member of an earlier epoch.</summary>
     public static string OldEpochMessage(Epoch own, Epoch newest, SessionContext context) =>
-        $"the cluster was recovered or restored without this node. The cluster is in epoch {newest}; this node's log is from epoch {own} and may contain entries that the cluster no longer has. "
-        + $"To rejoin, {context.HowToRejoin}";
+        $"the cluster was recovered or restored without this node. The cluster is in epoch {newest}, but this node's "
+        + $"log is from epoch {own} and may contain entries that the cluster no longer has. To rejoin, "
+        + $"{context.HowToRejoin}";
 
     /// <summary>
     /// Checks that no other machine uses this node's id at any of the given addresses. Answers from this process itself, or from

@@ -212,7 +212,8 @@ public static class SpecFiles
                 var error =
                     bundle.Sha256.Length == 0
                         ? $"'{Clip.To(bundle.Source, 128)}' was not provided; put it next to the component file"
-                        : $"no component in the cluster currently uses '{Clip.To(bundle.Source, 128)}' with this sha256; omit sha256 to use the files next to the component file";
+                        : $"the cluster does not have '{Clip.To(bundle.Source, 128)}' with this sha256; remove 'sha256' "
+                            + "to use the files next to the component file";
                 faults.Add(Fault(file, positions.Find($"{path}bundles[{bundles.Count}]"), error));
             }
 
@@ -312,7 +313,8 @@ public static class SpecFiles
         missing =
             pinned.Length == 0
                 ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
-                : $"no component in the cluster currently uses '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
+                : $"the cluster does not have '{Clip.To(path, 128)}' with this sha256; remove 'sha256' to use "
+                    + $"{(isImage ? "the current image" : "the file next to the component file")}";
         return isProvided;
     }
 

@@ -41,7 +41,7 @@ internal sealed record AppliedRow(StoreProgress StoreProgress, MultisetHash Dige
             && MultisetHash.TryParse(row.Text(3), out var digest)
             && EventPosition.TryParse(row.Text(4), out var pruned)
             ? new AppliedRow(new StoreProgress(Position(row), row.Number(2), pruned, row.Number(5), row.Blob(6)), digest)
-            : throw new Model.Rows.RowDamageException("table applied has no valid log position");
+            : throw new Model.Rows.RowDamageException("the table 'applied' has no valid log position");
     }
 
     public void Write(Statement update) =>

@@ -132,16 +132,18 @@ public sealed class LocalStore : IDisposable
         }
 
         database.Execute(
-            $"PRAGMA application_id = {ApplicationId}; PRAGMA user_version = 1; CREATE TABLE IF NOT EXISTS items (key TEXT NOT NULL PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID"
+            $"PRAGMA application_id = {ApplicationId}; PRAGMA user_version = 1; CREATE TABLE IF NOT EXISTS items (key "
+                + "TEXT NOT NULL PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID"
         );
     }
 
-    private static StoreException Failed(string path, SqliteException failure) =>
-        new(
-            $"{path}: reading or writing failed ({failure.Message}). "
-                + $"{(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node continues automatically." : "The latest assignments that this node carried out may not have been saved. Repair the disk and start pryvd again.")}",
-            failure
-        );
+    private static StoreException Failed(string path, SqliteException failure)
+    {
+        var advice = Database.IsFull(failure)
+            ? "Nothing is lost: free some space on that disk, and the node continues automatically."
+            : "The latest state of this node's instances may not have been saved. Repair the disk and start pryvd again.";
+        return new($"{path}: reading or writing failed ({failure.Message}). " + $"{advice}", failure);
+    }
 
     private T Guarded<T>(Func<T> action)
     {

@@ -208,7 +208,8 @@ public sealed class ReadView
             using var rows = database.PrepareOnce(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"SELECT key, value FROM events WHERE key > ?1 AND key < ?2 AND (?3 = '' OR substr({Schema.EventSubject}, 1, length(?3)) = ?3) ORDER BY key {direction} LIMIT {limit}"
+                    $"SELECT key, value FROM events WHERE key > ?1 AND key < ?2 AND (?3 = '' OR "
+                        + $"substr({Schema.EventSubject}, 1, length(?3)) = ?3) ORDER BY key {direction} LIMIT {limit}"
                 )
             );
             var end = _published.Events.Items is [var first, ..] ? first.Position : Now;

@@ -20,7 +20,8 @@ internal static class Schema
     /// variable's name is extracted from the key of the variable's history row (<see cref="EventRow"/>).
     /// </summary>
     public const string EventSubject =
-        "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), instr(json_extract(value, '$.history'), ':') + 1), ':', '/'))";
+        "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), "
+        + "instr(json_extract(value, '$.history'), ':') + 1), ':', '/'))";
 
     /// <summary>
     /// Views for operators who run <c>sqlite3 state.db</c>; the daemon does not use them. Secrets are encrypted in the tables and
@@ -115,7 +116,9 @@ internal static class Schema
         if (version < Version)
         {
             throw new StoreException(
-                $"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}"
+                $"{database.Path} was written by a pre-release build: its schema is {version}, but this build supports "
+                    + $"{Version}. Nothing was changed. Install the build that wrote it, or fetch the state again: "
+                    + $"{ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}"
             );
         }
 
@@ -147,8 +150,9 @@ internal static class Schema
         var release = database.ReadText(
             "SELECT json_extract(value, '$.version') FROM nodes ORDER BY json_extract(value, '$.command_version') DESC LIMIT 1"
         );
+        var needed = release.Length > 0 ? release : "in the version of the other nodes";
         return new StoreException(
-            $"{database.Path} was written by a newer version of pryvd: {reason}. Nothing was changed; install pryvd {(release.Length > 0 ? release : "in the version of the other nodes")} or a newer one, and start again."
+            $"{database.Path} was written by a newer version of pryvd: {reason}. Nothing was changed; install pryvd {needed} or a newer one, and start again."
         );
     }
 }

@@ -90,7 +90,9 @@ internal sealed partial class StateFolder(string folder)
         if (found.Length > 1)
         {
             throw new StoreException(
-                $"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active database. Write the active database's name to that file, or fetch the state again: {ResyncAdvice.HowTo(folder)}"
+                $"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active "
+                    + "database. Write the active database's name to that file, or fetch the state again: "
+                    + $"{ResyncAdvice.HowTo(folder)}"
             );
         }
 

@@ -48,7 +48,7 @@ internal static class StateLoader
             running.Components.GetValueOrDefault(component) is { } current && current.Version == version
                 ? current.Spec
                 : olderSpecs.GetValueOrDefault(SpecRow.Key(component, version))
-                    ?? throw new FormatException($"there is no spec {version} of {component}");
+                    ?? throw new FormatException($"the definition of version {version} of {component} is missing");
     }
 
     private static IEnumerable<KeyValuePair<string, string>> Rows(Database database, Table table)

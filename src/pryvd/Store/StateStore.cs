@@ -179,7 +179,8 @@ public sealed class StateStore : IDisposable
                 if (info.Position.Index <= Applied)
                 {
                     throw new SnapshotException(
-                        $"{path} is at index {info.Position.Index}, but this node has already applied {Applied}; installing it would roll back acknowledged writes"
+                        $"{path} is at index {info.Position.Index}, but this node has already applied {Applied}; "
+                            + "installing it would roll back acknowledged writes"
                     );
                 }
 

@@ -95,8 +95,8 @@ internal sealed class WriteBehind : IDisposable
         if (!TryFlush(waitIfDiskFull))
         {
             throw new TimeoutException(
-                "The disk of this node is full, and the requested data cannot be read until it is written to the disk. "
-                    + "Free some space, or use another node."
+                "The disk of this node is full, and the requested data cannot be read until pending writes reach the "
+                    + "disk. Free some space, or use another node."
             );
         }
     }

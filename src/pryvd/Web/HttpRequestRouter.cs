@@ -17,7 +17,8 @@ internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, Remote
     /// injects text into the page.
     /// </summary>
     private const string ContentSecurityPolicy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
+        + "form-action 'none'; frame-ancestors 'none'";
 
     public async Task HandleAsync(HttpContext http)
     {
@@ -62,7 +63,8 @@ internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, Remote
                 http,
                 new Status(
                     StatusCode.NotFound,
-                    $"{http.Request.Path} was not found; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."
+                    $"{http.Request.Path} was not found; the dashboard is at /, the API at {ApiPath}, described in "
+                        + $"{DescriptionPath}, and metrics are at {MetricsPath}."
                 )
             );
         }

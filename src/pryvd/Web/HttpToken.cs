@@ -55,7 +55,8 @@ internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Ha
     }
 
     private static string FormatHint =>
-        $"Each line has a name, 'read' or 'operate', and a token of at least {MinTokenLength} characters: 'prometheus read TOKEN'. 'openssl rand -hex 20' generates a token.";
+        $"Each line has a name, 'read' or 'operate', and a token of at least {MinTokenLength} characters: 'prometheus "
+        + "read TOKEN'. 'openssl rand -hex 20' generates a token.";
 
     private static HttpToken? Parse(string line) =>
         Line().Match(line) is { Success: true } match

@@ -162,7 +162,8 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
 
         return caller.MayOperate
             ? null
-            : $"The token of {caller.Name} is read-only and allows only GET. Changes need a token with 'operate' in its line of http_token_file. {LocalSocketHint}";
+            : $"The token of {caller.Name} is read-only and allows only GET. Changes need a token with 'operate' in its "
+                + $"line of http_token_file. {LocalSocketHint}";
     }
 
     private JsonObject List(bool mayChange) =>

@@ -102,7 +102,8 @@ internal sealed class RemoteAccess
             RequirePrivate(path);
             var text = BoundedFile.ReadText(path, MaxCertificateBytes)
                 ?? throw new StartupException(
-                    $"{path} exceeds the limit of {MaxCertificateBytes} bytes. It must contain a certificate, its key and any intermediate certificates, as PEM."
+                    $"{path} exceeds the limit of {MaxCertificateBytes} bytes. It must contain a certificate, its key "
+                        + "and any intermediate certificates, as PEM."
                 );
             var chain = new X509Certificate2Collection();
             chain.ImportFromPem(text);

@@ -80,9 +80,9 @@ public sealed class ComponentMessagesTests
         world.PutComponent(TestSpec.Create("web", 1));
         Assert.Equal("is waiting to be removed", Shown(world, 1).Missing);
         world.PutComponent(TestSpec.Create("web", 1), stopped: true);
-        Assert.Equal("is configured to be stopped, but is healthy on n1", Shown(world, 1).Missing);
+        Assert.Equal("should be stopped, but is healthy on n1", Shown(world, 1).Missing);
         world.SetStatus(new InstanceId("web", 1), InstanceState.Stopped);
-        Assert.Equal("is configured to be stopped, but an earlier start may still be in progress on n1", Shown(world, 1).Missing);
+        Assert.Equal("should be stopped, but may still be starting on n1", Shown(world, 1).Missing);
         world.Settle();
         Assert.All(ComponentMessages.ToProto(world.State, world.State.Running.Components["web"]).Instances, instance =>
             Assert.Equal("", instance.Missing)

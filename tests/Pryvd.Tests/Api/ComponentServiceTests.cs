@@ -325,12 +325,12 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         );
         instance = (await instances.NextAsync(1))[0].Instance;
         Assert.Equal(
-            ("healthy", "its node has not applied the latest assignment yet", true),
+            ("healthy", "its node has not applied the latest change yet", true),
             (instance.State, instance.Detail, instance.Outdated)
         );
 
         // Changes in quick succession may be merged into one message.
-        for (var missing = "?"; missing != "is healthy on n1 (its node has not applied the latest assignment yet)"; )
+        for (var missing = "?"; missing != "is healthy on n1 (its node has not applied the latest change yet)"; )
         {
             missing = (await components.NextAsync(1))[0].Component.Instances[0].Missing;
         }

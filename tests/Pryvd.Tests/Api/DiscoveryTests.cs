@@ -33,7 +33,7 @@ public sealed class DiscoveryTests(OneNode cluster) : IClassFixture<OneNode>, ID
         );
         Assert.Equal(new Dictionary<string, string> { ["disk"] = "ssd", ["role"] = "web" }, found[1].Tags.ToDictionary());
         Assert.Contains(
-            "that the discovery source hosts",
+            "is listed by the discovery source hosts",
             (
                 await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
                     await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "db-1" }, TestCalls.WithDeadline)

@@ -103,7 +103,7 @@ public sealed class RunningNoticesTests
         };
 
         Assert.Equal(
-            "n1 is dead; core/0 cannot run until that node is back. If the original machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. Instances then continue with the data from when the copy was made.",
+            "n1 is dead; core/0 cannot run until that node is back. If the original machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. Instances then continue with data as old as the copy.",
             Assert.Single(RunningNotices.Collect(state, world.Input.TimeMs)).Text
         );
     }

@@ -92,7 +92,7 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
             await Users.AddUsersAsync(Add("left", "cleo=left/0", "ana=left/0"), TestCalls.WithDeadline)
         );
         Assert.Contains(
-            "left/0 is not running, and may still have data of the removed user ana",
+            "left/0 is not running and may still have data of the removed user ana",
             rejection.Status.Detail,
             StringComparison.Ordinal
         );

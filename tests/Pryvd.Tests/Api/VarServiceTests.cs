@@ -52,7 +52,10 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
         );
 
         Assert.Equal(
-            (StatusCode.NotFound, "There is no variable elsewhere in scope cluster, but in node/n7; add --scope node/n7."),
+            (
+                StatusCode.NotFound,
+                "There is no variable elsewhere in scope cluster, but there is one in node/n7; add --scope node/n7."
+            ),
             (readError.StatusCode, readError.Status.Detail)
         );
         Assert.Equal(readError.Status.Detail, deleteError.Status.Detail);
@@ -118,7 +121,7 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
             (await Node.Vars.SetVarsAsync(TestCalls.Set("", "used.limits", "{}"), TestCalls.WithDeadline)).Notes
         );
         Assert.StartsWith(
-            "used.limits is used by uses-b. uses-b keeps running, but would fail to start again: file f could not be rendered: ",
+            "used.limits is used by uses-b. uses-b keeps running, but would fail at the next start: file f could not be rendered: ",
             broken,
             StringComparison.Ordinal
         );
@@ -127,7 +130,7 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
             (await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Key = "used.password" }, TestCalls.WithDeadline)).Notes
         );
         Assert.Contains(
-            "uses-a keeps running, but would fail to start again: variable used.password is not set for uses-a on node n1; 'pryvd var set --secret used.password=@FILE' sets it for all",
+            "uses-a keeps running, but would fail at the next start: variable used.password is not set for uses-a on node n1; 'pryvd var set --secret used.password=@FILE' sets it for all",
             deleteNote,
             StringComparison.Ordinal
         );

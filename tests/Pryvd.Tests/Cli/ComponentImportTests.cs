@@ -55,7 +55,7 @@ public sealed class ComponentImportTests : IDisposable
         Assert.StartsWith("component: db\nimage: db:2\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("\n---\ncomponent: web\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(
-            $"{Path_}:3: attach: has no effect in pryvd; no action is needed\n",
+            $"{Path_}:3: attach: this key has no effect in pryvd; no action is needed\n",
             run.Error.ToString(),
             StringComparison.Ordinal
         );

@@ -75,7 +75,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         Assert.EndsWith(
             """
             error: The restart of core is halted, because core/1 is crash_loop on n1 (broken).
-            hint: 'pryvd component explain core/1' shows why; the other instances restart when this one is healthy, and 'pryvd component pause core' pauses the restart
+            hint: 'pryvd component explain core/1' shows why. The other instances restart when this one is healthy. To pause the restart, run 'pryvd component pause core'
 
             """,
             run.Error.ToString(),

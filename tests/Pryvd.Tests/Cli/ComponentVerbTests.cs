@@ -124,7 +124,7 @@ public sealed class ComponentVerbTests : IDisposable
             },
         });
         Assert.Contains(
-            "'pryvd component explain web/0' shows what it waits for",
+            "'pryvd component explain web/0' shows what it is waiting for",
             (await CliRun.RunAsync(daemon, "component", "show", "web")).Out.ToString(),
             StringComparison.Ordinal
         );
@@ -232,7 +232,7 @@ public sealed class ComponentVerbTests : IDisposable
     [Theory]
     [InlineData(2_000, 0, "'pryvd component failover core/1' fails over to its standby on node n3")]
     [InlineData(0, 1_000, "'pryvd backup restore core/1' restores its backup of")]
-    [InlineData(0, 1_001, "node n2 came back with a disk from")]
+    [InlineData(0, 1_001, "node n2 was restored from a disk image of")]
     public async Task Invariant_11_the_prompt_to_abandon_data_names_the_copies_that_exist(
         int standbyMs,
         int diskMs,

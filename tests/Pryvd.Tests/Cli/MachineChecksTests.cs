@@ -32,7 +32,7 @@ public sealed class MachineChecksTests
     [InlineData("program=systemd", "", "not supported")]
     [InlineData("6.1.0", "4.19.0", "too old")]
     [InlineData("2.36", "", "glibc")]
-    [InlineData("N1.example.com", "localhost.localdomain", "cannot name a node")]
+    [InlineData("N1.example.com", "localhost.localdomain", "is not a valid node name")]
     [InlineData("9000000", "9000", "MiB free")]
     [InlineData("system=Debian", "peer_port=taken", "port 7411")]
     [InlineData("system=Debian", "identity=present", "no daemon answers")]

@@ -52,7 +52,7 @@ public sealed class TextTableTests
                 component, and the datacenter has the fewest of them
             registry/1                        pending                       0
                 WHY HERE: it has no node; 'pryvd component explain registry/1' shows what it
-                waits for
+                is waiting for
 
             """,
             run.Out.ToString()

@@ -14,7 +14,7 @@ public sealed class UsageTests
     [InlineData("exec", "'pryvd exec' needs INSTANCE")]
     [InlineData("help nope", "'pryvd' has no command 'nope'.")]
     [InlineData("component nope --help", "'pryvd component' has no command 'nope'.")]
-    [InlineData("snapshot ls", "hint: a snapshot is the file that 'pryvd snapshot save FILE' wrote")]
+    [InlineData("snapshot ls", "hint: snapshots are plain files, written by 'pryvd snapshot save FILE'")]
     [InlineData("event list --since whenever", "'whenever' is not a valid starting point: give a duration, such as 10m")]
     [InlineData("stop", "'systemctl start pryvd' starts this node's daemon")]
     [InlineData("volume ls", "an instance keeps its data on its node")]

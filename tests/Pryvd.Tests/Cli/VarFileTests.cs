@@ -51,7 +51,7 @@ public sealed class VarFileTests
     [InlineData("cluster:\n  a: &x 1\n  b: *x", "line 3, column 6: '*x' is a YAML alias")]
     [InlineData("cluster:\n  a: [1, 2", "invalid YAML")]
     [InlineData("cluster:\n  a: !binary x", "line 2, column 6: the tag !binary is unknown")]
-    [InlineData("cluster:\n  a: {b: !secret x}", "!secret must precede the whole value")]
+    [InlineData("cluster:\n  a: {b: !secret x}", "!secret must apply to the whole value")]
     [InlineData("cluster:\n  a: {b: 1, b: 2}", "line 2, column 13: 'b' appears twice.")]
     [InlineData("cluster:\n  a: .inf", "line 2, column 6: '.inf' cannot be represented in JSON")]
     [InlineData("cluster: 5", "line 1, column 10: cluster must contain keys with values.")]

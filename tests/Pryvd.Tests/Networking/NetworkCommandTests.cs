@@ -152,7 +152,7 @@ public sealed class NetworkCommandTests
     [Theory]
     [InlineData("ports: { a: { port: 80 } }", "for the ports of parts")]
     [InlineData("ports: { a: 80, b: { internal: 80 } }", "another port also has the number 80")]
-    [InlineData("ports: { a: 80 }\nroutes: { a.example/admin: { port: a, private: true } }", "whole host name")]
+    [InlineData("ports: { a: 80 }\nroutes: { a.example/admin: { port: a, private: true } }", "plain host name")]
     [InlineData("networks: ['a b']", "not a valid name of a network")]
     public void A_contradictory_file_is_rejected(string keys, string expected) =>
         Assert.Contains(

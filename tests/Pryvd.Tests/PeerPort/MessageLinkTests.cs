@@ -31,7 +31,7 @@ public sealed class MessageLinkTests
             { "another cluster", (int)StatusCode.FailedPrecondition, "belongs to another cluster" },
             { "an older epoch", (int)StatusCode.FailedPrecondition, "epoch" },
             { "an older epoch and version", (int)StatusCode.FailedPrecondition, "epoch" },
-            { "a newer epoch", (int)StatusCode.Unavailable, "still in the older epoch" },
+            { "a newer epoch", (int)StatusCode.Unavailable, "still in the older cluster epoch" },
             { "an older version", (int)StatusCode.FailedPrecondition, "protocol version 0" },
             { "a newer version", (int)StatusCode.FailedPrecondition, "protocol version 99" },
             { "nonsense", (int)StatusCode.Internal, "Malformed message" },

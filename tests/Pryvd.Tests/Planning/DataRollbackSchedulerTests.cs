@@ -41,7 +41,7 @@ public sealed class DataRollbackSchedulerTests
         _world.SetStatus(Db, InstanceState.CrashLoop, "it cannot read its data");
         _world.Apply(Planner.Plan(_world.Input));
         Assert.Equal(2, _world.State.Running.Components["db"].Update.Failed);
-        Assert.Contains("restored first", Assert.Single(Planner.Plan(_world.Input).Waits).Reason, StringComparison.Ordinal);
+        Assert.Contains("is being restored", Assert.Single(Planner.Plan(_world.Input).Waits).Reason, StringComparison.Ordinal);
         Assert.Equal(2, DbAssignment.SpecVersion);
         var job = Assert.Single(DataRollbackScheduler.Due(_world.State, _world.Input.StandbyOf, 0));
         Assert.Equal(JobRules.SubjectOf(Db), Assert.Single(job.Subjects));
@@ -87,7 +87,7 @@ public sealed class DataRollbackSchedulerTests
         // A failed job leaves the newer data in place, so the previous version keeps waiting and the job is retried later.
         var input = After(job with { Id = 7, State = JobState.Failed, Message = "no room" });
         Assert.Contains(
-            "job 7 failed to do that (no room)",
+            "job 7 failed to restore the instance's data from before the update (no room)",
             Assert.Single(Planner.Plan(input).Waits).Reason,
             StringComparison.Ordinal
         );

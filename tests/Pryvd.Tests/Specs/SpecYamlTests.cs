@@ -152,7 +152,7 @@ public sealed class SpecYamlTests
     public void An_artifact_that_the_cluster_no_longer_has_must_be_provided()
     {
         var fault = Assert.Single(Files.Read(SpecYaml.Format(Web)).Faults);
-        Assert.Contains("uses 'web.tar.gz' with this sha256; omit sha256", fault.Message, StringComparison.Ordinal);
+        Assert.Contains("does not have 'web.tar.gz' with this sha256; remove 'sha256'", fault.Message, StringComparison.Ordinal);
     }
 
     private static ComponentSpec Web =>

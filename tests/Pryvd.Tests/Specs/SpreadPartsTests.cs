@@ -31,10 +31,10 @@ public sealed class SpreadPartsTests
     [Theory]
     [InlineData("volumes: ['uploads:/srv']", "", "it keeps data in 'uploads'")]
     [InlineData("volumes: ['pg:/srv']", "", "it shares data with db in 'pg'")]
-    [InlineData("network_mode: 'service:db'", "", "only a container with a network of its own")]
+    [InlineData("network_mode: 'service:db'", "", "only a container with its own network")]
     [InlineData("", "count: 2", "several instances")]
     [InlineData("", "stays_in: datacenter", "specify that location under 'constraints'")]
-    [InlineData("", "routes: { '{user}.example': web }", "can only lead to one instance")]
+    [InlineData("", "routes: { '{user}.example': web }", "can point to only one instance")]
     public void A_part_that_must_stay_on_one_node_is_refused_with_the_reason(string web, string top, string expected) =>
         Assert.Contains(Read(3, web, top, "1").Faults, fault => fault.Message.Contains(expected, StringComparison.Ordinal));
 

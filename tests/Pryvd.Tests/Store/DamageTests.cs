@@ -30,7 +30,7 @@ public sealed class DamageTests : IDisposable
     {
         Fill(3);
         Change("PRAGMA user_version = 1");
-        Assert.Contains("before the first release", Assert.Throws<StoreException>(() => StateStore.Open(folder.Path)).Message);
+        Assert.Contains("pre-release build", Assert.Throws<StoreException>(() => StateStore.Open(folder.Path)).Message);
     }
 
     [Fact]

@@ -88,8 +88,9 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
             }
         }
 
+        var reason = failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {candidates.Count} peers has it";
         throw new ArtifactException(
-            $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {(failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {candidates.Count} peers has it")}. "
+            $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {reason}. "
                 + "If no node stores the artifact any more, apply the component again from the machine that has the artifact file."
         );
     }

@@ -21,9 +21,9 @@ internal sealed class ArtifactSpaceCheck(string folder)
         if (free < bytes + FreeSpaceGuard.MinFreeBytes)
         {
             throw new ArtifactException(
-                $"No space for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, and the "
-                    + $"last {Mebibytes(FreeSpaceGuard.MinFreeBytes)} MiB are reserved for the log and the state of this "
-                    + "node. Free space on that disk, or lower artifact_space_mb; pryvd will retry."
+                $"No space for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, of which "
+                    + $"{Mebibytes(FreeSpaceGuard.MinFreeBytes)} MiB are reserved for this node's Raft log and state. Free "
+                    + "space on that disk, or lower artifact_space_mb; pryvd will retry."
             )
             {
                 IsDiskFull = true,

@@ -301,8 +301,9 @@ public sealed class ArtifactStore(
         if (used + size > limitBytes)
         {
             throw new ArtifactException(
-                $"No space for an artifact of {size} bytes: {used} of {limitBytes} bytes in {folder} are in use by components or were uploaded in the last hour. "
-                    + "Delete components that are not used any more, or raise artifact_space_mb of this node."
+                $"No space for an artifact of {size} bytes: {used} of {limitBytes} bytes in {folder} are in use by "
+                    + "components or were uploaded in the last hour. Delete components that are not used any more, or raise "
+                    + "artifact_space_mb of this node."
             );
         }
     }

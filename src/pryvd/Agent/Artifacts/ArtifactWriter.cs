@@ -108,7 +108,8 @@ public sealed class ArtifactWriter : IDisposable
             {
                 Restart();
                 throw new ArtifactException(
-                    $"The checksum of the artifact is wrong: expected SHA-256 {_sha256}, but the {_size} bytes received hash to {hash}. The data was discarded; upload the file again."
+                    $"The checksum of the artifact is wrong: expected SHA-256 {_sha256}, but the {_size} bytes received "
+                        + $"hash to {hash}. The data was discarded; upload the file again."
                 );
             }
 

@@ -121,8 +121,8 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             || segments.Any(p => System.Text.Encoding.UTF8.GetByteCount(p) > MaxName)
             ? throw Rejected(
                 name,
-                $"the entry's name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part "
-                    + $"of more than {MaxName} bytes"
+                $"the entry's name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a path "
+                    + $"segment of more than {MaxName} bytes"
             )
             : string.Join('/', segments);
     }

@@ -229,7 +229,9 @@ internal sealed class VersionInstaller(
             if (await RunAsync(step with { Command = [.. command] }, environment, folder, spec.User, output, cancel) is { } error)
             {
                 throw new ArtifactException(
-                    $"Prepare step {number} of {spec.Prepare.Count} ({step.Command[0]}) {Redactor.Create(spec, environment, configuration).Redact(error)}. Its output is in {output} on this node."
+                    $"Prepare step {number} of {spec.Prepare.Count} ({step.Command[0]}) "
+                        + $"{Redactor.Create(spec, environment, configuration).Redact(error)}. Its output is in {output} on "
+                        + "this node."
                 );
             }
         }

@@ -210,7 +210,9 @@ internal static class Probes
     private static string BaseUrl(CheckSpec check, ProbeTarget target)
     {
         var address = target.AddressOf(check.Port);
-        return $"{(check.Kind == CheckKind.Https ? "https" : "http")}://{(address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address)}:{Port(check, target)}";
+        var scheme = check.Kind == CheckKind.Https ? "https" : "http";
+        var host = address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;
+        return $"{scheme}://{host}:{Port(check, target)}";
     }
 
     private static string DescribeSocketError(SocketException failure, CheckSpec check, ProbeTarget target) =>

@@ -160,7 +160,7 @@ public sealed partial class AgentCore
     private static LocalStep RestartForLostNetwork(InstanceRuntime runtime) =>
         LocalStep.Status(
             InstanceState.Starting,
-            $"restarting because this part shares the network of {runtime.Assignment!.Spec.Network}, which restarted"
+            $"restarting because {runtime.Assignment!.Spec.Network} restarted, and this container shares its network"
         ) with
         {
             Action = LocalAction.Stop,

@@ -176,7 +176,7 @@ public sealed partial class AgentCore
             .ToList();
         if (owner is { Current: null, Folder.Stage: not FolderStage.Ready })
         {
-            return LocalStep.Status(InstanceState.Starting, "waits until the folder of its instance exists");
+            return LocalStep.Status(InstanceState.Starting, "waits until the instance's data folder exists");
         }
 
         return awaited.Count > 0

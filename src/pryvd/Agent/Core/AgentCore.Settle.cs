@@ -42,7 +42,9 @@ public sealed partial class AgentCore
             {
                 if (++steps > MaxStepsPerPass)
                 {
-                    throw new InvariantException($"{instance}: the agent's reconciliation does not converge");
+                    throw new InvariantException(
+                        $"{instance}: internal error: the node cannot bring the instance to its desired state"
+                    );
                 }
             }
 
@@ -348,11 +350,10 @@ public sealed partial class AgentCore
             _ when _stopsAtMs is not null => ShutdownSteps.Reason,
             _ when IsUnhealthy(runtime, run) => $"the instance's checks failed: {runtime.Health!.Detail}",
             { Assignment: null } => "the instance is no longer assigned to this node",
-            { Assignment.Wanted: false } => "the instance should not run",
-            { Assignment.IsStandIn: true } => "the stand-in is no longer needed",
+            { Assignment.Wanted: false } => "the instance is configured to be stopped",
+            { Assignment.IsStandIn: true } => "the temporary second process for the update is no longer needed",
             { Current: { } current } when current.Run != run => "a newer process has replaced this one",
-            _ when HasLostNetwork(runtime) =>
-                $"the instance uses the network of {runtime.Assignment.Spec.Network}, which restarted",
+            _ when HasLostNetwork(runtime) => $"{runtime.Assignment.Spec.Network} restarted, and the instance uses its network",
             _ when runtime.RunToRestart == run => "a restart of this part was requested",
             { Current: { } current } when !runtime.BelongsToAssignment(current) => "the instance was assigned to this node again",
             { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>

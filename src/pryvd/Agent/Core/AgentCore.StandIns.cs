@@ -134,7 +134,7 @@ public sealed partial class AgentCore
     private static string DescribeProgress(InstanceRuntime standIn) =>
         standIn switch
         {
-            { HealthySince: not null } => "is healthy, and takes over if it stays healthy",
+            { HealthySince: not null } => "is healthy, and replaces the old version if it stays healthy",
             { Status.State: InstanceState.Healthy } => "does not listen on its port yet",
             { Status.Detail: { Length: > 0 } detail } => $"is starting: {detail}",
             _ => "is starting",

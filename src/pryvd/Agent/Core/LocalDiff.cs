@@ -234,10 +234,13 @@ public static class LocalDiff
             installing.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
         var reasonCode =
             hasFailedForGood && installing.ReasonCode == StatusReason.None ? StatusReason.GivenUp : installing.ReasonCode;
+        var failure = hasFailedForGood ? StatusReasons.FailedPermanently : "cannot be prepared";
+        var activity = target == run.SpecVersion ? "restarted" : "installed";
+        var cause = installing.Detail.Length > 0 ? $": {installing.Detail}" : "";
         var detail =
             installing.State == InstanceState.Failed
-                ? $"version {target} {(hasFailedForGood ? StatusReasons.FailedPermanently : "cannot be prepared")}, version {run.SpecVersion} keeps running: {installing.Detail}"
-                : $"version {target} is being {(target == run.SpecVersion ? "restarted" : "installed")}{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
+                ? $"version {target} {failure}, version {run.SpecVersion} keeps running: {installing.Detail}"
+                : $"version {target} is being {activity}{cause}";
         return running with
         {
             Action = running.Action == LocalAction.Stop ? LocalAction.Stop : installing.Action,
@@ -290,7 +293,7 @@ public static class LocalDiff
         {
             return LocalStep.Status(
                 InstanceState.Unhealthy,
-                $"the instance's data may be frozen: {failure.Reason}",
+                $"the instance may still refuse writes: {failure.Reason}",
                 failure.RetryAtMs
             );
         }
@@ -358,7 +361,7 @@ public static class LocalDiff
             { Recorded: { Reason: StatusReason.Verified } recorded } when recorded.SpecVersion == run.SpecVersion =>
                 LocalStep.Status(InstanceState.Healthy, StatusReason.Verified),
             _ => LocalStep
-                .Status(InstanceState.Healthy, "the instance's version is being verified")
+                .Status(InstanceState.Healthy, "running the 'verify' check of the new version")
                 .With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
         };
 
@@ -574,7 +577,7 @@ public static class LocalDiff
         {
             return LocalStep.Status(
                 InstanceState.Pending,
-                "waits for an old lease to expire: this node had the lease before the node lost its data",
+                "waits for an old lease to expire: this node held the lease before it lost its local state",
                 previous.EndBootMs
             );
         }

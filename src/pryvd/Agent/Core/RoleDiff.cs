@@ -34,7 +34,7 @@ internal static class RoleDiff
         }
 
         var transition =
-            role.Role == InstanceRole.Primary ? "becomes the primary" : $"replicates from {role.Primary!.Instance} from now on";
+            role.Role == InstanceRole.Primary ? "becomes the primary" : $"now replicates from {role.Primary!.Instance}";
         if (runtime.PendingRole == role.Fingerprint)
         {
             return LocalStep.Status(InstanceState.Starting, transition);

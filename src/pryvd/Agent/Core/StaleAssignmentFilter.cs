@@ -22,7 +22,7 @@ public static class StaleAssignmentFilter
     {
         if (!assignments.IsNodeKnown)
         {
-            return "the local state does not include this node yet; it is still catching up";
+            return "this node is still downloading the cluster state";
         }
 
         if (assignments.Epoch < through.Epoch)
@@ -30,7 +30,7 @@ public static class StaleAssignmentFilter
             return string.Create(
                 CultureInfo.InvariantCulture,
                 $"the local state is outdated: it is from epoch {assignments.Epoch.Value}, but this node has already "
-                    + $"accepted assignments of epoch {through.Epoch.Value}"
+                    + $"carried out instructions from epoch {through.Epoch.Value}"
             );
         }
 
@@ -40,8 +40,8 @@ public static class StaleAssignmentFilter
                 ? null
                 : string.Create(
                     CultureInfo.InvariantCulture,
-                    $"this node has not accepted an assignment of epoch {assignments.Epoch.Value} yet, and the leader "
-                        + $"has not confirmed that the local state is current"
+                    $"this node has received no instructions in cluster epoch {assignments.Epoch.Value} yet, and the "
+                        + $"leader has not confirmed that its local state is current"
                 );
         }
 
@@ -49,7 +49,7 @@ public static class StaleAssignmentFilter
             ? string.Create(
                 CultureInfo.InvariantCulture,
                 $"the local state is outdated: it is at index {assignments.Applied.Value}, but this node has already "
-                    + $"accepted an assignment of index {through.Generation}"
+                    + $"carried out an instruction from index {through.Generation}"
             )
             : null;
     }

@@ -105,14 +105,16 @@ internal sealed partial class HomeFolders
         if (!assignment.Spec.KeepsData)
         {
             throw new IOException(
-                $"{assignment.Instance} stores no persistent data: its component sets 'home: anywhere', so each start on another node begins with an empty folder."
+                $"{assignment.Instance} stores no persistent data: its component sets 'home: anywhere', so each start "
+                    + "on another node begins with an empty folder."
             );
         }
 
         if (HomeMarker.Read(paths.Home(assignment.Instance)) is { } marker && marker.IsHomeOf(assignment))
         {
             throw new IOException(
-                $"{assignment.Instance} already has its data in {paths.Home(assignment.Instance)}; nothing was changed. To replace that data, stop the component and move the folder away first."
+                $"{assignment.Instance} already has its data in {paths.Home(assignment.Instance)}; nothing was changed. "
+                    + "To replace that data, stop the component and move the folder away first."
             );
         }
     }
@@ -164,9 +166,8 @@ internal sealed partial class HomeFolders
         if (Path.Exists(home) && (!Directory.Exists(home) || Directory.EnumerateFileSystemEntries(home).Any()))
         {
             throw new IOException(
-                $"{home} already contains files that have no pryvd marker file, and pryvd never merges folders. If "
-                    + "these files are the instance's data, pass that folder with --from. Otherwise move the folder away "
-                    + "first."
+                $"{home} already contains files that pryvd did not create, and pryvd never merges folders. If these "
+                    + "files are the instance's data, pass that folder with --from. Otherwise move the folder away first."
             );
         }
 

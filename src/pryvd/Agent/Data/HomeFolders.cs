@@ -233,11 +233,19 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
+        var fromStandby = assignment.Standby is null
+            ? ""
+            : $"from its standby with 'pryvd component failover {assignment.Instance}', ";
+        var problem = marker is null
+            ? $"does not exist or lacks its marker {HomeMarker.FileName}"
+            : $"is an older copy, from before job {assignment.HomeJob} moved the data here";
         return marker?.Job >= assignment.HomeJob
-            ? $"{folder} is on a disk that was restored from an old image, and newer data may exist. Continue {assignment.Instance} {(assignment.Standby is null ? "" : $"from its standby with 'pryvd component failover {assignment.Instance}', ")}"
-                + $"from its last backup with 'pryvd backup restore {assignment.Instance}', or from this data with 'pryvd component adopt {assignment.Instance} --from {folder}'."
+            ? $"{folder} is on a disk that was restored from an old image, and newer data may exist. Continue "
+                + $"{assignment.Instance} {fromStandby}from its last backup with 'pryvd backup restore "
+                + $"{assignment.Instance}', or from this data with 'pryvd component adopt {assignment.Instance} --from "
+                + $"{folder}'."
             : $"{folder} "
-                + $"{(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {assignment.HomeJob} moved the data here")}. "
+                + $"{problem}. "
                 + $"Restore the folder or mount its disk, and {assignment.Instance} starts automatically. Alternatively, use "
                 + $"another folder on this node with 'pryvd component adopt {assignment.Instance} --from FOLDER', restore a "
                 + $"backup with 'pryvd backup restore {assignment.Instance}', or start it empty with "
@@ -342,7 +350,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         {
             return marker.Generation == assignment.Generation
                 ? null
-                : $"{assignment.Instance} continues with the data that an earlier {assignment.Instance} left in {folder}.";
+                : $"{assignment.Instance} continues with the data that an earlier instance named {assignment.Instance} "
+                    + $"left in {folder}.";
         }
 
         var retired = CopyStore.PutAside(folder);

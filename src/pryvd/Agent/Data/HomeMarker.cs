@@ -142,7 +142,7 @@ internal sealed partial record HomeMarker(
                 && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
                     is { ClusterId: not null, Instance: not null } marker
                 ? marker
-                : throw Damaged(path, "the content is not a valid marker");
+                : throw Damaged(path, "its content is not valid");
         }
         catch (JsonException damage)
         {
@@ -193,8 +193,9 @@ internal sealed partial record HomeMarker(
 
     private static IOException Damaged(string path, string reason) =>
         new(
-            $"The marker {path} cannot be read: {reason}. The instance does not start until the marker is repaired. If "
-                + "the data in the folder is intact, replace the marker with one from a backup."
+            $"The marker file {path}, which identifies the data folder, cannot be read: {reason}. The instance does not "
+                + "start until the marker is repaired. If the data in the folder is intact, replace the marker with one from "
+                + "a backup."
         );
 
     /// <summary>Numeric user id and group id.</summary>

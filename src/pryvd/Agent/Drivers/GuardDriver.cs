@@ -90,7 +90,9 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (request.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
         {
             throw new DriverException(
-                $"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has several lines or ends with a backslash. Correct the variable, or put its value in a file under 'files'."
+                $"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has "
+                    + "several lines or ends with a backslash. Correct the variable, or put its value in a file under "
+                    + "'files'."
             );
         }
 
@@ -488,10 +490,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            return new FreezeResult(
-                TimeSpan.Zero,
-                $"the processes may have resumed before the pause was over: {failure.Message}"
-            );
+            return new FreezeResult(TimeSpan.Zero, $"the paused processes may have resumed too early: {failure.Message}");
         }
     }
 

@@ -108,7 +108,8 @@ internal static class ExecCommandBuilder
         if (!Directory.Exists(home))
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} has no folder on node {context.Self.Name} yet; 'pryvd component explain {assignment.Instance.Parent}' shows what it waits for."
+                $"{assignment.Instance} has no folder on node {context.Self.Name} yet; 'pryvd component explain "
+                    + $"{assignment.Instance.Parent}' shows what it is waiting for."
             );
         }
 

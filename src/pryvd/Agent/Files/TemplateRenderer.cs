@@ -122,7 +122,7 @@ internal static partial class TemplateRenderer
     {
         var expressions = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();
         return expressions.Count == 0
-            ? "the template builds a variable name that does not exist"
+            ? "the template computes a variable name, and no such variable exists"
             : WithLineNumber(
                 template,
                 expressions[0],

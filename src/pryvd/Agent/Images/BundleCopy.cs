@@ -37,7 +37,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         if (!Directory.Exists(source))
         {
             throw new IOException(
-                $"The bundle for the data folder {homePath[1..]} is a single file; its source must be a folder."
+                $"The initial content of the data folder {homePath[1..]} is a single file, but it must be a folder."
             );
         }
 

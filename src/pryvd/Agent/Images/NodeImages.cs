@@ -297,7 +297,7 @@ internal sealed class NodeImages(string? enginePath)
     // formats and lists the disk error among unrelated errors.
     private static EngineException DiskFullError(Engine engine, string output)
     {
-        var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
+        var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "its own data folder";
         return new EngineException(
             $"the disk of the container engine is full ({ExtractDiskError(output)}). The engine stores its images in "
                 + $"{folder}; free space on that disk, and the node will retry."
@@ -326,7 +326,10 @@ internal sealed class NodeImages(string? enginePath)
         if (info is { } engineInfo && Strings(engineInfo, "SecurityOptions").Any(option => option.Split(',')[0] == "name=userns"))
         {
             throw new EngineException(
-                "docker runs with 'userns-remap', so user ids in containers differ from those on the machine. Containers could not reach their data or the node's network. Remove the setting from /etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as podman."
+                "docker runs with 'userns-remap', so user ids in containers differ from those on the machine. "
+                    + "Containers could not reach their data or the node's network. Remove the setting from "
+                    + "/etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as "
+                    + "podman."
             );
         }
     }

@@ -43,12 +43,19 @@ internal static class UnpackedBundle
         }
         catch (Exception damage) when (damage is InvalidDataException or EndOfStreamException or FormatException)
         {
-            throw new ArtifactException($"The bundle {sha256} is damaged: {damage.Message}", isPermanent: true, damage);
+            throw new ArtifactException(
+                $"The uploaded file bundle {sha256} is damaged: {damage.Message}",
+                isPermanent: true,
+                damage
+            );
         }
 
         if (Hosting.FileStat.FromPath(PathOf(version, sha256)) is not ({ IsFolder: true } or { IsFile: true }))
         {
-            throw new ArtifactException($"The bundle {sha256} contains neither a folder nor a file.", isPermanent: true);
+            throw new ArtifactException(
+                $"The uploaded file bundle {sha256} contains neither a folder nor a file.",
+                isPermanent: true
+            );
         }
     }
 

@@ -67,7 +67,8 @@ internal sealed class LogReader(string folder, TimeProvider clock)
                 {
                     cursor.GoToLast(tail);
                     yield return Notice(
-                        $"{Quantities.FormatApproximateSize(behind)} were skipped here because they were written faster than they were read; --since or --tail 0 shows all retained lines"
+                        $"{Quantities.FormatApproximateSize(behind)} were skipped here because they were written faster "
+                            + "than they were read; --since or --tail 0 shows all retained lines"
                     );
                 }
             }

@@ -141,7 +141,9 @@ internal sealed class DiskMonitor(NodeHost host)
             ? null
             : new(
                 NodeConditionKind.DiskSlow,
-                $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node becomes the leader only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk."
+                $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node "
+                    + "avoids becoming the leader while its disk is slow. Check the kernel log for a failing disk, and check "
+                    + "what else uses the disk."
             );
     }
 

@@ -22,17 +22,17 @@ internal static class HostFirewalls
     public static async Task<List<string>> FindObstaclesAsync(NetworkTools tools, int port, CancellationToken cancel)
     {
         var problems = new List<string>();
-        var ufw = await AskAsync(tools, ["ufw", "status", "verbose"], cancel);
+        var ufw = await QueryAsync(tools, ["ufw", "status", "verbose"], cancel);
         if (Has(ufw, "Status: active") && !Has(ufw, "allow (incoming)") && !Has(ufw, $" on {Ruleset.InterfacePrefix}"))
         {
             problems.Add(Describe("ufw", port, $"ufw allow {port}/udp && {UfwCommands}"));
         }
 
         // The command fails if firewalld is not running.
-        var zone = (await AskAsync(tools, ["firewall-cmd", "--get-default-zone"], cancel)).Trim();
+        var zone = (await QueryAsync(tools, ["firewall-cmd", "--get-default-zone"], cancel)).Trim();
         if (
             zone is not ("" or "trusted")
-            && !Has(await AskAsync(tools, ["firewall-cmd", "--get-active-zones"], cancel), $" {Ruleset.InterfacePrefix}")
+            && !Has(await QueryAsync(tools, ["firewall-cmd", "--get-active-zones"], cancel), $" {Ruleset.InterfacePrefix}")
         )
         {
             problems.Add(Describe("firewalld", port, $"firewall-cmd --permanent --add-port={port}/udp && {FirewalldCommands}"));
@@ -47,7 +47,7 @@ internal static class HostFirewalls
     private static bool Has(string output, string text) => output.Contains(text, StringComparison.Ordinal);
 
     /// <summary>Returns the output of a command, or an empty string if the program is missing or fails.</summary>
-    private static async Task<string> AskAsync(NetworkTools tools, string[] command, CancellationToken cancel)
+    private static async Task<string> QueryAsync(NetworkTools tools, string[] command, CancellationToken cancel)
     {
         if (NetworkTools.Find(command[0]) is null)
         {

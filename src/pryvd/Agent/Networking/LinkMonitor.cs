@@ -40,18 +40,23 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     /// </summary>
     public async Task<HashSet<NodeId>> FindDownAsync(ClusterState state, CancellationToken cancel)
     {
-        var silent = Peers(state).Where(node => node.IsUnresponsive && state.Running.Assignments.On(node.Id).Any()).ToList();
-        var answers = await Task.WhenAll(silent.Take(MaxPeers).Select(node => RoundTripAsync(state, node, cancel)));
-        return [.. silent.Where((_, position) => answers.ElementAtOrDefault(position) is null).Select(node => node.Id)];
+        var unresponsivePeers = Peers(state)
+            .Where(node => node.IsUnresponsive && state.Running.Assignments.On(node.Id).Any())
+            .ToList();
+        var answers = await Task.WhenAll(unresponsivePeers.Take(MaxPeers).Select(node => RoundTripAsync(state, node, cancel)));
+        return
+        [
+            .. unresponsivePeers.Where((_, position) => answers.ElementAtOrDefault(position) is null).Select(node => node.Id),
+        ];
     }
 
     /// <summary>Probes the tunnels once. Tunnels that failed before are always included.</summary>
     public async Task WatchAsync(ClusterState state, CancellationToken cancel)
     {
         var peers = Peers(state).Where(node => !node.IsUnresponsive && node.NetworkKey.Length > 0).ToList();
-        var turns = peers.Chunk(MaxPeers).ToList();
-        var turn = turns.Count == 0 ? [] : turns[_round++ % turns.Count];
-        var due = peers.Where(node => _failures.ContainsKey(node.Name)).Take(MaxPeers).Union(turn).ToList();
+        var batches = peers.Chunk(MaxPeers).ToList();
+        var batch = batches.Count == 0 ? [] : batches[_round++ % batches.Count];
+        var due = peers.Where(node => _failures.ContainsKey(node.Name)).Take(MaxPeers).Union(batch).ToList();
         var results = await Task.WhenAll(
             due.Select(async node =>
                 await RoundTripAsync(state, node, cancel) is not null && await FitsAsync(state, node, cancel)
@@ -99,8 +104,9 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         return hasSession
             ? (
                 "blocked",
-                $"the tunnel was established, so a firewall on {peer.Name} probably drops packets from {Ruleset.Tunnel} "
-                    + $"('{HostFirewalls.UfwCommands}', or '{HostFirewalls.FirewalldCommands}'); if not, {udp}"
+                $"the tunnel was established, so a firewall on {peer.Name} probably drops packets from "
+                    + $"{Ruleset.Tunnel}. Allow them with '{HostFirewalls.UfwCommands}', or with "
+                    + $"'{HostFirewalls.FirewalldCommands}'. Otherwise, {udp}"
             )
             : ("no_handshake", udp);
     }

@@ -32,7 +32,10 @@ internal sealed class NetworkKeyReporter(ClusterSession session, LeaderCalls lea
             if (session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name != actor.Node)
             {
                 throw new RpcException(
-                    new Status(StatusCode.PermissionDenied, $"Node {actor.Node} sent the key of node {report.NodeId}.")
+                    new Status(
+                        StatusCode.PermissionDenied,
+                        $"Node {actor.Node} sent a network key that belongs to node {report.NodeId}."
+                    )
                 );
             }
 

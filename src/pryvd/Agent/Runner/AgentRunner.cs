@@ -310,7 +310,7 @@ internal sealed class AgentRunner(
     {
         while (true)
         {
-            var reason = "the connection to the driver was lost";
+            var reason = "the connection to the guard process was lost";
             try
             {
                 await foreach (var ended in context.Driver.WatchAsync(_stop.Token).Where(EffectRunner.IsOfInstance))

@@ -62,7 +62,7 @@ internal static class DataDecisionHandler
                     context.Leader,
                     context.Session,
                     assignment,
-                    "the instance's data was abandoned",
+                    "an operator abandoned the instance's data",
                     cancel
                 );
                 reply.PutAside = context.Folders.ResetToEmpty(assignment) ?? "";
@@ -120,7 +120,7 @@ internal static class DataDecisionHandler
             context.Leader,
             context.Session,
             assignment,
-            "the instance adopted a folder",
+            "an operator replaced the instance's data with another folder",
             cancel
         );
         context.Folders.Adopt(assignment, folder, isHome, marker);

@@ -42,7 +42,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     public async Task<string?> ThawPendingAsync(Assignment assignment, CancellationToken cancel)
     {
         var (pending, instance) = (new PendingThaws(self().Paths), assignment.Instance.Parent);
-        using var held = await _thawLocks.EnterAsync(instance, user: "", cancel);
+        using var thawLock = await _thawLocks.EnterAsync(instance, user: "", cancel);
         if (!pending.Has(instance))
         {
             return null;

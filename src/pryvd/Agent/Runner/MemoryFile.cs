@@ -49,7 +49,8 @@ internal sealed partial class MemoryFile(LocalStore store)
         catch (JsonException damage)
         {
             throw new StoreException(
-                $"The agent's part of local.db cannot be read: {damage.Message} The last assignments of this node are lost; stop pryvd and its components, and move local.db away.",
+                $"The instance state in local.db cannot be read: {damage.Message} This node no longer knows which "
+                    + "instances it should run. Stop pryvd and its components, and move local.db away.",
                 damage
             );
         }

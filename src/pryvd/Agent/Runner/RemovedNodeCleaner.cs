@@ -63,7 +63,8 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
 
         return here.Count == 0
             ? ""
-            : $"This machine has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, though {(here.Count == 1 ? "it runs" : "they run")} on another node now. "
+            : $"This machine still has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, although "
+                + $"{(here.Count == 1 ? "it runs" : "they run")} on another node now. "
                 + (
                     retentionHours > 0
                         ? string.Create(

@@ -161,7 +161,7 @@ internal sealed class RemovedUserCleaner(
 
     /// <summary>Tells the operator to delete user data manually, for a component without a 'delete' hook.</summary>
     public static string ManualDeletionMessage(Assignment assignment, IReadOnlyList<UserTombstone> users) =>
-        $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved away. "
+        $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved to another instance. "
         + $"{assignment.Instance.Component} has no delete hook, so you must delete that data manually";
 
     /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
@@ -194,19 +194,23 @@ internal sealed class RemovedUserCleaner(
 
         if (marker is null)
         {
-            return (
-                "the age of the data is unknown, and "
-                    + $"{(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster no longer records all users who were removed from {assignment.Instance}")}",
-                ""
-            );
+            var risk =
+                reusedNames.Count > 0
+                    ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name"
+                    : $"the cluster no longer records all users who were removed from {assignment.Instance}";
+            return ("the age of the data is unknown, and " + $"{risk}", "");
         }
 
         if (isForgotten && (marker.Given.Length == 0 || !canDelete || !canList))
         {
+            var missingHooks =
+                canDelete && canList
+                    ? ""
+                    : $", and without the 'users' and 'delete' hooks of {assignment.Instance.Component} their data cannot be "
+                        + "deleted before the instance serves requests";
             return (
-                "the data is so old that the cluster no longer records which users were removed from "
-                    + $"{assignment.Instance} since "
-                    + $"then{(canDelete && canList ? "" : $", and without the 'users' and 'delete' hooks of {assignment.Instance.Component} their data cannot be deleted before the instance serves requests")}",
+                "the data is too old: the cluster no longer knows which users have since been removed from "
+                    + $"{assignment.Instance}{missingHooks}",
                 ""
             );
         }
@@ -329,9 +333,8 @@ internal sealed class RemovedUserCleaner(
         if (homeUsers.IsNameReused(user))
         {
             logger.LogWarning(
-                "The data that {Instance} stores under the name {User} belongs to a removed user with the same name "
-                    + "and is being deleted. Anything that the current user {User} has written to this instance is lost, "
-                    + "unless a newer copy contains it",
+                "{Instance} is deleting the data of a removed user named {User}. The current user {User} has the same "
+                    + "name, so that user's writes to this instance are lost too, unless a newer copy contains them",
                 assignment.Instance,
                 user.Name,
                 user.Name
@@ -355,7 +358,7 @@ internal sealed class RemovedUserCleaner(
     {
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.Users))
         {
-            return "the data is so old that the cluster no longer records which users were removed since. Add the 'users' "
+            return "the data is too old: the cluster no longer knows which users have since been removed. Add the 'users' "
                 + $"hook to the file of {assignment.Instance.Component} so that these users can be found, or restore a newer "
                 + "backup";
         }
@@ -427,6 +430,9 @@ internal sealed class RemovedUserCleaner(
         return State.Jobs.Values.Any(job => job.IsOpen && (job.Subjects.Contains(own) || job.Subjects.Contains(copy)));
     }
 
-    private static string FormatNames(IReadOnlyList<UserTombstone> users) =>
-        $"{string.Join(", ", users.Take(MaxNamesShown).Select(user => user.Name))}{(users.Count > MaxNamesShown ? $" and {users.Count - MaxNamesShown} more" : "")}";
+    private static string FormatNames(IReadOnlyList<UserTombstone> users)
+    {
+        var more = users.Count > MaxNamesShown ? $" and {users.Count - MaxNamesShown} more" : "";
+        return $"{string.Join(", ", users.Take(MaxNamesShown).Select(user => user.Name))}{more}";
+    }
 }

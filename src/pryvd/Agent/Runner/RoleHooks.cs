@@ -39,8 +39,8 @@ internal static class RoleHooks
         var (run, assignment) = (change.Run, change.Assignment);
         if (assignment.IsLeased && !await TryEnforceLeaseAsync(driver, run, change.LeaseEndBootMs, cancel))
         {
-            return "the guard process of this node could not add a lease to the running instance, so the instance restarts as "
-                + "the primary";
+            return "the instance restarts to become the primary, because the guard process could not give the running process "
+                + "a lease";
         }
 
         var hook = assignment.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;

@@ -26,8 +26,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         {
             var (before, now) = (Existing.Record, Imported.Record);
             var consequence =
-                $"This project, from {now.Folder} on {now.Machine}, replaces the existing component and gets its data. "
-                + "If this is a different project, give it a name of its own with 'name:' at the top of the compose file.";
+                $"The project in {now.Folder} on {now.Machine} replaces the existing component and gets its data. If "
+                + "this is a different project, give it another name with 'name:' at the top of the compose file.";
             if (before.Folder.Length > 0)
             {
                 return (before.Machine, before.Folder) == (now.Machine, now.Folder)
@@ -52,8 +52,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         if (Imported.MissingData.Count > 0 && !withoutData)
         {
             throw CliException.Failed(
-                "Nothing was changed, because services would not see the data that they have in "
-                    + $"compose:\n{string.Join('\n', Imported.MissingData)}",
+                "Nothing was changed, because these services would start without their existing compose "
+                    + $"data:\n{string.Join('\n', Imported.MissingData)}",
                 "to continue without this data, add --without-data"
             );
         }

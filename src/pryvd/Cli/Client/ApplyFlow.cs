@@ -68,7 +68,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         {
             Report.Note(
                 call.Terminal,
-                $"{component.Name} runs next at {call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; 'pryvd component trigger {component.Name}' runs it now."
+                $"{component.Name} runs next at "
+                    + $"{call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; "
+                    + $"'pryvd component trigger {component.Name}' runs it now."
             );
         }
     }

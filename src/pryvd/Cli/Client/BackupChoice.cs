@@ -40,7 +40,8 @@ internal sealed class BackupChoice
             .ToList();
         return matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).Count() > 1
             ? throw CliException.Usage(
-                $"The repository contains backups of {subject} from several clusters: {string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.",
+                $"The repository contains backups of {subject} from several clusters: "
+                    + $"{string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.",
                 $"'pryvd backup list {subject}' shows the backups; select one by id with --from"
             )
             : matches.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + MaxClockSkew).FirstOrDefault()

@@ -25,7 +25,11 @@ internal sealed class BackupLocationOptions
     ];
 
     public Option<string> Location { get; } =
-        new("--place") { Description = $"Backup location, for use without a cluster ({LocationVariable})", HelpName = "PLACE" };
+        new("--place")
+        {
+            Description = $"Backup location; use it when no cluster is available ({LocationVariable})",
+            HelpName = "PLACE",
+        };
 
     public Option<string> KeyFile { get; } =
         new("--key-file")
@@ -94,7 +98,7 @@ internal sealed class BackupLocationOptions
         var location = settings.GetValueOrDefault(BackupSettings.ToKey)
             ?? throw CliException.Failed(
                 "The cluster has no backup location yet.",
-                "set one with 'pryvd backup setup'; for the backups of another cluster add --place"
+                "set one with 'pryvd backup setup', or add --place to use the backups of another cluster"
             );
         if (call.Daemon.Address is not { } connected)
         {

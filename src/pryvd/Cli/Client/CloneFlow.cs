@@ -69,7 +69,7 @@ internal sealed class CloneFlow(Call call, bool yes)
         {
             if (component.Change != "changed")
             {
-                Report.Note(call.Terminal, $"{component.Name} is {component.Change}, so it has no update to rehearse.");
+                Report.Note(call.Terminal, $"{component.Name} is {component.Change}, so there is no update to test.");
                 continue;
             }
 
@@ -89,7 +89,7 @@ internal sealed class CloneFlow(Call call, bool yes)
         await files.Secrets.UploadAsync(call);
         foreach (var request in requests)
         {
-            await StartAsync(request, detach, $"rehearses the update of {request.Component}");
+            await StartAsync(request, detach, $"tests the update of {request.Component}");
         }
     }
 }

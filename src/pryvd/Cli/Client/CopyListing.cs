@@ -82,7 +82,7 @@ internal sealed class CopyListing(Call call)
         {
             var reason = CopyCodes.Parse(nodes.Key, UnlistedReason.NoAnswer) switch
             {
-                UnlistedReason.OldVersion => "pryvd before 0.5 cannot list copies",
+                UnlistedReason.OldVersion => "listing data copies needs pryvd 0.5 or newer",
                 UnlistedReason.Removed => "removed from the cluster",
                 _ => "no answer",
             };

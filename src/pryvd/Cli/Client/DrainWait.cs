@@ -99,10 +99,16 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
 
     private static bool IsUnhealthy(Instance instance) => instance.Wanted && instance.Missing != "";
 
-    private CliException TimedOut(List<string> leaving) =>
-        CliException.Failed(
+    private CliException TimedOut(List<string> leaving)
+    {
+        var howToWait =
+            job > 0
+                ? $"'pryvd job watch {job}' keeps waiting, 'pryvd job cancel {job}' cancels it"
+                : "use --timeout to wait longer, or --detach to skip waiting";
+        return CliException.Failed(
             $"The node is being drained, but after {DurationText.Format(call.LongTimeout)} it still has {string.Join(", ", leaving.Take(10))}.",
-            $"the drain continues; 'pryvd component explain {leaving[0]}' shows what the instance is waiting for, "
-                + $"{(job > 0 ? $"'pryvd job watch {job}' keeps waiting, 'pryvd job cancel {job}' cancels it" : "--timeout waits longer, --detach does not wait")}"
+            $"the drain continues. 'pryvd component explain {leaving[0]}' shows what the instance is waiting for; "
+                + $"{howToWait}"
         );
+    }
 }

@@ -23,7 +23,7 @@ internal sealed class EndWait(Call call, string name)
                 throw new CliException(
                     ExitCode.Conflict,
                     $"{name} was started or deleted in the meantime.",
-                    $"'pryvd component show {name}' shows what runs now"
+                    $"'pryvd component show {name}' shows the current state"
                 );
             }
 
@@ -33,7 +33,7 @@ internal sealed class EndWait(Call call, string name)
             return remaining is not null && _deadline.IsExpired
                 ? throw CliException.Failed(
                     $"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(remaining)}.",
-                    "the cluster keeps stopping the component; --timeout waits longer, --detach does not wait"
+                    "the cluster keeps stopping the component. Use --timeout to wait longer, or --detach to skip waiting"
                 )
                 : Task.FromResult(remaining is null);
         });
@@ -56,11 +56,14 @@ internal sealed class EndWait(Call call, string name)
             var isUnreachable = remaining.Count > 0 && remaining.All(instance => instance.State == ComponentFormatter.Unknown);
             if (isUnreachable || _deadline.IsExpired)
             {
+                var nodes = remaining.Count == 1 ? "node" : "nodes";
+                var firstRemaining = remaining.Count > 0 ? $": {ComponentFormatter.Line(remaining[0])}" : "";
                 Report.Note(
                     call.Terminal,
                     isUnreachable
-                        ? $"the deletion of {name} completes when the {(remaining.Count == 1 ? "node" : "nodes")} of {string.Join(", ", remaining.Select(instance => instance.Id))} can be reached."
-                        : $"after {DurationText.Format(call.LongTimeout)} {name} is still being deleted{(remaining.Count > 0 ? $": {ComponentFormatter.Line(remaining[0])}" : "")}; the deletion continues in the background."
+                        ? $"the deletion of {name} completes when the {nodes} of {string.Join(", ", remaining.Select(instance => instance.Id))} can be reached."
+                        : $"after {DurationText.Format(call.LongTimeout)} {name} is still being "
+                            + $"deleted{firstRemaining}; the deletion continues in the background."
                 );
             }
 

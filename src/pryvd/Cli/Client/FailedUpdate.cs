@@ -53,7 +53,7 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         return CliException.Failed(
             string.Join(' ', sentences.Where(sentence => sentence.Length > 0)),
             $"'pryvd component history {cause.Name}' shows the versions, and 'pryvd logs {cause.Name}' shows the output "
-                + "of the instances; then apply a corrected file"
+                + "of the instances. Then apply a corrected file"
         );
     }
 

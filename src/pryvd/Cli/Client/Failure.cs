@@ -56,7 +56,7 @@ internal static class Failure
             _ when ConnectionFailure.Is(failure) && connection.Host is { } host => CliException
                 .Failed(
                     $"The daemon on {host} does not answer, or the connection to it was lost.",
-                    $"see whether 'ssh {host} pryvd status' works; the ssh user must be root or in the group pryvd"
+                    $"see whether 'ssh {host} pryvd status' works. The ssh user must be root or in the group pryvd"
                 )
                 .WithCode(ErrorCodes.DaemonUnreachable),
             _ when ConnectionFailure.Is(failure) => FromSocketError(connection.Socket, connection.Probe()),

@@ -116,7 +116,7 @@ internal sealed class HealthyWait(Call call)
         throw new CliException(
             ExitCode.Conflict,
             $"Version {version} of {name} was replaced by version {found.Version} before all instances were healthy.",
-            $"'pryvd component show {name}' shows what runs now"
+            $"'pryvd component show {name}' shows the current state"
         );
     }
 
@@ -222,29 +222,36 @@ internal sealed class HealthyWait(Call call)
         _stuck.Update(missing);
         if (missing.Count > 0 && missing.TrueForAll(instance => _stuck.Has(instance) || _blocked.Why(instance) is not null))
         {
+            var retry = missing.Exists(instance => instance.State == ComponentFormatter.GaveUp)
+                ? "'pryvd component restart' retries it"
+                : "the cluster keeps retrying";
             throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked
                 ? CliException.Failed(
                     $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
-                    $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows the "
-                        + "obstacle on each node"
+                    $"the cluster keeps trying; 'pryvd component explain {blocked.Id}' shows what prevents a start on each node"
                 )
                 : CliException.Failed(
                     $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
-                    $"'pryvd component explain {missing[0].Id}' shows the reason and the instance's last output; "
-                        + $"{(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' retries it" : "the cluster keeps retrying")}"
+                    $"'pryvd component explain {missing[0].Id}' shows the reason and the instance's last output; " + $"{retry}"
                 );
         }
     }
 
     private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : "The change was applied, but ";
 
-    private CliException TimedOut(List<Component> components, List<Instance> missing) =>
-        CliException.Failed(
-            $"{ErrorPrefix}{(call.Timeout is { } timeout ? $"after {DurationText.Format(timeout)}" : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
-            "the cluster keeps trying; "
-                + $"'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it is waiting for, "
-                + "--timeout waits longer, --detach does not wait"
+    private CliException TimedOut(List<Component> components, List<Instance> missing)
+    {
+        var when = call.Timeout is { } timeout
+            ? $"after {DurationText.Format(timeout)}"
+            : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and";
+        var unfinished = missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished";
+        return CliException.Failed(
+            $"{ErrorPrefix}{when} not all instances are healthy: {unfinished}.",
+            "the cluster keeps trying; 'pryvd component explain "
+                + $"{(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it is waiting for. Use "
+                + "--timeout to wait longer, or --detach to skip waiting"
         );
+    }
 
     private string Names(List<Instance> missing) =>
         string.Join(

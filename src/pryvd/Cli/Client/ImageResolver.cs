@@ -158,7 +158,7 @@ internal sealed class ImageResolver(Call call)
             var id when id == found.ImageId => "has not changed",
             var id => $"has changed: {Short(id)} -> {Short(found.ImageId)}",
         };
-        return found.Kept == "" ? $"{image} {change}." : $"{image} {change}; this node's image is used, because {found.Kept}";
+        return found.Kept == "" ? $"{image} {change}." : $"{image} {change}. This node's image is used, because {found.Kept}";
     }
 
     /// <summary>Shortens an image id as container engines do.</summary>

@@ -54,7 +54,8 @@ internal sealed class LostInstances(Call call)
             await Question.Confirm(
                 call,
                 yes,
-                $"The lost data is replaced by backups: {Lines.Names([.. copies.Select(copy => $"{copy.Subject} of {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}")])}."
+                "The lost data is replaced by backups: "
+                    + $"{Lines.Names([.. copies.Select(copy => $"{copy.Subject} of {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}")])}."
             );
         }
 
@@ -75,7 +76,7 @@ internal sealed class LostInstances(Call call)
         }
         catch (Exception) when (call.Stop.IsCancellationRequested && jobs.Count > 1)
         {
-            Report.Note(call.Terminal, "the jobs of the other instances continue too; 'pryvd job list' shows them.");
+            Report.Note(call.Terminal, "the restore jobs of the other instances also continue; 'pryvd job list' shows them.");
             throw;
         }
 
@@ -186,7 +187,9 @@ internal sealed class LostInstances(Call call)
 
         if (instance.DiskMs > instance.SavedMs)
         {
-            return $"node {instance.Node} came back with a disk from {call.Output.Time(instance.DiskMs)}, and the last backup is {(instance.SavedMs > 0 ? $"from {call.Output.Time(instance.SavedMs)}" : "not known")}; 'pryvd component explain {instance.Id}' shows how to continue with the data on that disk";
+            return $"node {instance.Node} was restored from a disk image of {call.Output.Time(instance.DiskMs)}, and the last "
+                + $"backup is {(instance.SavedMs > 0 ? $"from {call.Output.Time(instance.SavedMs)}" : "not known")}; 'pryvd "
+                + $"component explain {instance.Id}' shows how to continue with the data on that disk";
         }
 
         return null;

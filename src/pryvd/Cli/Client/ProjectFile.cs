@@ -127,14 +127,20 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         {
             Variable = name => known.Values.GetValueOrDefault(name) ?? environment.Variable(name),
         };
-        return ComposeProject.Import(file, text, completed).Unset.Except(known.Unset).ToList() is not { Count: > 0 } unset
-            ? completed
-            : throw CliException.Failed(
-                $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the project's containers do not show what {(unset.Count == 1 ? "it was" : "they were")} when the project started. Nothing was stopped.",
-                "sudo drops exported variables. Run the command again with 'sudo "
-                    + $"--preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the "
-                    + "file .env beside the compose file (NAME= for an empty value)"
-            );
+        var unset = ComposeProject.Import(file, text, completed).Unset.Except(known.Unset).ToList();
+        if (unset.Count == 0)
+        {
+            return completed;
+        }
+
+        var (have, theyWere) = unset.Count == 1 ? ("has", "it was") : ("have", "they were");
+        throw CliException.Failed(
+            $"{string.Join(", ", unset)} {have} no value here, and the project's containers do not show what "
+                + $"{theyWere} when the project started. Nothing was stopped.",
+            "sudo drops exported variables. Run the command again with 'sudo "
+                + $"--preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the "
+                + "file .env beside the compose file (NAME= for an empty value)"
+        );
     }
 
     private static ComponentSpec SpecOf(ComponentFiles files)
@@ -156,7 +162,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),
             ([{ Count: 1, Replicas: 1, KeepsData: true } spec], _) => spec,
             _ => throw CliException.Failed(
-                "A project can only be replaced by a single component that has one instance and keeps its data.",
+                "A take-over needs exactly one component, with one instance and persistent data.",
                 "see 'count', 'replicas' and 'home' in the file"
             ),
         };

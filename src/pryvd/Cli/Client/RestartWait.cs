@@ -98,10 +98,12 @@ internal sealed class RestartWait(Call call, string name)
         var what = missing is null
             ? now.Update?.Detail ?? "the instance's state is unknown"
             : ComponentFormatter.Missing(missing);
+        var elapsed = _step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "";
+        var progress = now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "";
         return CliException.Failed(
-            $"The restart of {name} is halted, because {(_step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "")}",
-            $"'pryvd component explain {what.Split(' ')[0]}' shows why; the other instances restart when this one is "
-                + $"healthy, and 'pryvd component pause {name}' pauses the restart"
+            $"The restart of {name} is halted, because {elapsed}{what}.{progress}",
+            $"'pryvd component explain {what.Split(' ')[0]}' shows why. The other instances restart when this one is "
+                + $"healthy. To pause the restart, run 'pryvd component pause {name}'"
         );
     }
 }

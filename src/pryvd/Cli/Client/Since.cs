@@ -22,7 +22,9 @@ internal static class Since
             if (result.Tokens is [{ Value: var text }] && !IsTime(text) && !EventPosition.TryParse(text, out _))
             {
                 result.AddError(
-                    $"'{Clip.To(text, 80)}' is not a valid starting point: give a duration, such as 10m, 24h or 7d, a time, such as '2026-12-21 14:00', 14:00 or yesterday, or the position of an event, such as 1:120:0."
+                    $"'{Clip.To(text, 80)}' is not a valid starting point: give a duration, such as 10m, 24h or 7d, a "
+                        + "time, such as '2026-12-21 14:00', 14:00 or yesterday, or the position of an event, such as "
+                        + "1:120:0."
                 );
             }
         });
@@ -80,7 +82,7 @@ internal static class Since
             ? call.Terminal.Clock.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(first.TimeMs)
             : throw new CliException(
                 ExitCode.NotFound,
-                $"There is no event at {value} or after it.",
+                $"There is no event at or after {value}.",
                 "'pryvd event list' shows the newest events, with their positions"
             );
     }

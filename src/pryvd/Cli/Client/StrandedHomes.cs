@@ -57,9 +57,8 @@ internal sealed class StrandedHomes
                 : (await Pages.All(DaemonCall!, new ListComponentsRequest()))
                     .Components.SelectMany(component => component.Instances)
                     .FirstOrDefault(instance => LostInstances.HasNewerData(instance) && Lost.Any(lost => lost.Id == instance.Id));
-        return recoverable is null
-            ? FromBackup
-            : $" {recoverable.Id} has no data now: {recoverable.Detail}.{(Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "")}";
+        var others = Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "";
+        return recoverable is null ? FromBackup : $" {recoverable.Id} has no data now: {recoverable.Detail}.{others}";
     }
 
     private string FromBackup

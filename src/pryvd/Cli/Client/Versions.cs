@@ -23,6 +23,7 @@ internal static class Versions
         history.Versions.FirstOrDefault(item => item.Version == version)
         ?? throw new CliException(
             ExitCode.NotFound,
-            $"Version {version} of {Visible.Sanitize(component)} is not retained; 'pryvd component history {Visible.Sanitize(component)}' shows the retained versions."
+            $"Version {version} of {Visible.Sanitize(component)} is not retained; 'pryvd component history "
+                + $"{Visible.Sanitize(component)}' shows the retained versions."
         );
 }

@@ -59,7 +59,7 @@ internal sealed class ContextConnector(
             connection.Dispose();
             throw new CliException(
                 ExitCode.Conflict,
-                $"{saved.Host} now belongs to another cluster than the one of context {context}, and no other node answers.",
+                $"{saved.Host} no longer belongs to the cluster of context {context}, and no other node answers.",
                 $"to use that cluster, run 'pryvd context remove {context}' and add the context again"
             );
         }

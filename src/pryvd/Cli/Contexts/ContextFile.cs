@@ -62,7 +62,7 @@ internal sealed class ContextFile
         {
             throw CliException.Failed(
                 $"{path} is not a valid context file: {failure.Message}",
-                "delete the file and add the contexts again; --socket works without the file"
+                "delete the file and add the contexts again, or use --socket, which does not need the file"
             );
         }
     }

@@ -60,32 +60,48 @@ internal static class ComponentFormatter
         component.Update is { } update ? $"{DisplayState(component)}, {update.State.Replace('_', ' ')}" : DisplayState(component);
 
     /// <summary>Lists the nodes that run the component, and marks each node that hosts a primary replica.</summary>
-    public static string Nodes(Component component) =>
-        string.Join(
-            ",",
-            component
-                .Instances.Where(instance => instance.Node != "")
-                .GroupBy(instance => instance.Node)
-                .Select(here =>
-                    here.Where(instance => instance.Role == Primary).Select(instance => instance.Id).ToList()
-                        is { Count: > 0 } primaries
-                        ? $"{here.Key} (primary{(component.Instances.Count(instance => instance.Role == Primary) > 1 ? $" of {string.Join(" ", primaries)}" : "")})"
-                        : here.Key
-                )
-        );
+    public static string Nodes(Component component)
+    {
+        var hasSeveralPrimaries = component.Instances.Count(instance => instance.Role == Primary) > 1;
+        var byNode = component.Instances.Where(instance => instance.Node != "").GroupBy(instance => instance.Node);
+        return string.Join(",", byNode.Select(Describe));
+
+        string Describe(IGrouping<string, Instance> here)
+        {
+            var primaries = here.Where(instance => instance.Role == Primary).Select(instance => instance.Id).ToList();
+            if (primaries.Count == 0)
+            {
+                return here.Key;
+            }
+
+            return hasSeveralPrimaries ? $"{here.Key} (primary of {string.Join(" ", primaries)})" : $"{here.Key} (primary)";
+        }
+    }
 
     /// <summary>
     /// Formats the number of unplanned restarts within the last day and the time of the latest: "3, last 5 min ago".
     /// </summary>
-    public static string Restarts(IEnumerable<Instance> instances, DateTimeOffset now) =>
-        instances.Select(instance => instance.Restarts).OfType<Restarts>().ToList() is { Count: > 0 } reported
-            ? $"{reported.Sum(item => item.Count)}, last {DurationText.Format(TimeSpan.FromMilliseconds(Math.Max(0, now.ToUnixTimeMilliseconds() - reported.Max(item => item.LastMs))))} ago"
-            : "";
+    public static string Restarts(IEnumerable<Instance> instances, DateTimeOffset now)
+    {
+        var reported = instances.Select(instance => instance.Restarts).OfType<Restarts>().ToList();
+        if (reported.Count == 0)
+        {
+            return "";
+        }
+
+        var ageMs = Math.Max(0, now.ToUnixTimeMilliseconds() - reported.Max(item => item.LastMs));
+        return $"{reported.Sum(item => item.Count)}, last {DurationText.Format(TimeSpan.FromMilliseconds(ageMs))} ago";
+    }
 
     /// <summary>Describes the retained version and data of a deleted component, which still use disk space.</summary>
-    public static string Deleted(Output output, DeletedComponent deleted) =>
-        $"{deleted.Name} was deleted; its last version{(deleted.Nodes.Count == 0 ? "" : $" and its data on {string.Join(", ", deleted.Nodes)}")} {(deleted.Nodes.Count == 0 ? "stays" : "stay")}{(deleted.EndsMs == 0 ? "" : $" until {output.Time(deleted.EndsMs)}")}. "
-        + $"'pryvd component rollback {deleted.Name}' restores it, 'pryvd component delete {deleted.Name} --purge' frees the space.";
+    public static string Deleted(Output output, DeletedComponent deleted)
+    {
+        var data = deleted.Nodes.Count == 0 ? "" : $" and its data on {string.Join(", ", deleted.Nodes)}";
+        var stay = deleted.Nodes.Count == 0 ? "stays" : "stay";
+        var until = deleted.EndsMs == 0 ? "" : $" until {output.Time(deleted.EndsMs)}";
+        return $"{deleted.Name} was deleted; its last version{data} {stay}{until}. "
+            + $"'pryvd component rollback {deleted.Name}' restores it, 'pryvd component delete {deleted.Name} --purge' frees the space.";
+    }
 
     /// <summary>
     /// Returns a note about the component's update, or null if there is no update or it is proceeding normally.
@@ -120,10 +136,12 @@ internal static class ComponentFormatter
         string.Join(",", ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"));
 
     /// <summary>Formats the instance's state, with its role if it is replicated.</summary>
-    public static string StateOf(Instance instance) =>
-        instance.Role == ""
-            ? instance.State
-            : $"{instance.State} {instance.Role}{(instance.Behind > 0 ? $", {instance.Behind} behind" : "")}{(instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "")}";
+    public static string StateOf(Instance instance)
+    {
+        var lag = instance.Behind > 0 ? $", {instance.Behind} behind" : "";
+        var sync = instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "";
+        return instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{lag}{sync}";
+    }
 
     public static string Line(Instance instance) =>
         $"{instance.Id}  {(instance.Node == "" ? "no node" : instance.Node)}  {StateOf(instance)}{(instance.Detail == "" ? "" : $"  ({instance.Detail})")}";

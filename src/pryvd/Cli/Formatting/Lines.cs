@@ -58,6 +58,7 @@ internal static class Lines
     public static string Missing(Machine? machine) => machine is { MissingSinceMs: > 0 } ? $", missing in {machine.Source}" : "";
 
     public static string Event(Event changed, string time, bool isUntruncated) =>
-        $"{time}  {changed.Position}  {changed.Kind}  {changed.Subject}  {ChangeText.Describe(changed.Old, changed.New, isUntruncated)}  by {ActorName(changed.Actor)}"
+        $"{time}  {changed.Position}  {changed.Kind}  {changed.Subject}  "
+        + $"{ChangeText.Describe(changed.Old, changed.New, isUntruncated)}  by {ActorName(changed.Actor)}"
         + (changed.Cause == "" ? "" : $"  ({changed.Cause})");
 }

@@ -49,7 +49,8 @@ internal sealed class StatusPage(Terminal terminal)
         else if (status.State != "new" && !status.Quorum)
         {
             Alarm(
-                "NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances continue, except those with automatic failover, which stop."
+                "NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances "
+                    + "continue, except those with automatic failover, which stop."
             );
             foreach (var member in status.Members.Where(member => member.Problem != ""))
             {

@@ -21,8 +21,9 @@ internal sealed class TopPage(Terminal terminal)
             .SelectMany(component => component.Instances)
             .Where(instance => instance.State != "stopped")
             .ToList();
+        var leadership = status.Quorum ? $"{status.Leader} leads" : "NO LEADER";
         Line(
-            $"{status.Cluster}  {(status.Quorum ? $"{status.Leader} leads" : "NO LEADER")}  nodes: {nodes.Count}  instances: {instances.Count(ComponentFormatter.IsHealthy)} of {instances.Count} healthy"
+            $"{status.Cluster}  {leadership}  nodes: {nodes.Count}  instances: {instances.Count(ComponentFormatter.IsHealthy)} of {instances.Count} healthy"
         );
         if (!status.Quorum)
         {

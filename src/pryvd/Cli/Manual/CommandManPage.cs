@@ -15,9 +15,10 @@ internal static class CommandManPage
             .Paragraph("pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]")
             .Heading("DESCRIPTION")
             .Paragraph(
-                "Every machine runs the same program. The cluster stores its members, variables and events in a replicated log, so that a node that is "
-                    + "restarted, replaced or wiped recovers this state from its peers. The command line talks to the daemon of its own machine over a local socket, "
-                    + "which root and the members of the group pryvd may use."
+                "Every machine runs the same program. The cluster stores its members, variables and events in a "
+                    + "replicated log, so that a node that is restarted, replaced or wiped recovers this state from its "
+                    + "peers. The command line talks to the daemon of its own machine over a local socket, which root and "
+                    + "the members of the group pryvd may use."
             )
             .Heading("COMMANDS");
         Describe(page, root, "pryvd");

@@ -32,7 +32,7 @@ internal static class SettingsPage
 
         return page.Heading("CHANGING A SETTING")
             .Paragraph(
-                "systemctl reload pryvd reads the file again and applies log_level; other changes are logged and take "
+                "systemctl reload pryvd reads the file again and applies log_level. Other changes are logged and take "
                     + "effect after systemctl restart pryvd. A restart hands leadership over first and leaves instances "
                     + "running. An invalid file changes nothing. Both reload and pryvd check-config report the line and the "
                     + "reason."

@@ -32,7 +32,7 @@ internal static class Flags
         };
 
     public static Option<string> Group() =>
-        new("--group") { Description = "The node's host-group, stored permanently", HelpName = "G" };
+        new("--group") { Description = "The node's group, stored permanently", HelpName = "G" };
 
     public static Option<string[]> Vars() =>
         new("--var")
@@ -112,9 +112,11 @@ internal static class Flags
         {
             if (token.Value.IndexOf('=') <= 0)
             {
-                result.AddError(
-                    $"'{token.Value}' is not KEY=VALUE.{(result.Tokens.Count > 1 && ScopeText.Hint(token.Value) == "" ? " Write it as one word, without spaces." : ScopeText.Hint(token.Value))}"
-                );
+                var hint =
+                    result.Tokens.Count > 1 && ScopeText.Hint(token.Value) == ""
+                        ? " Write it as one word, without spaces."
+                        : ScopeText.Hint(token.Value);
+                result.AddError($"'{token.Value}' is not KEY=VALUE.{hint}");
             }
         }
     }

@@ -118,12 +118,13 @@ internal static class Synonyms
     [
         (
             "start|stop|restart",
-            "'pryvd component start core' starts a component; 'systemctl start pryvd' starts this node's daemon under systemd; stop and restart work the same way"
+            "'pryvd component start core' starts a component, and 'systemctl start pryvd' starts this node's daemon. "
+                + "Stop and restart work the same way"
         ),
-        ("get|describe|inspect|show|list", "the noun comes first: 'pryvd node show n1', 'pryvd component list'"),
+        ("get|describe|inspect|show|list", "commands start with the noun, as in 'pryvd node show n1', 'pryvd component list'"),
         (
             "top|stats",
-            "'pryvd top' shows the whole cluster; 'systemd-cgtop' and 'top' on a node show the resource use of its instances"
+            "'pryvd top' shows the whole cluster. 'systemd-cgtop' and 'top' on a node show the resource use of its instances"
         ),
         (
             "cp|copy",
@@ -132,21 +133,21 @@ internal static class Synonyms
         ),
         (
             "volume|volumes",
-            "an instance keeps its data on its node; 'pryvd component show COMPONENT' shows the node, and "
-                + "'pryvd component move core/0' moves the data to another node"
+            "an instance keeps its data on its node. 'pryvd component show COMPONENT' shows the node, and 'pryvd "
+                + "component move core/0' moves the data to another node"
         ),
         ("port-forward|proxy|expose|port", "'pryvd route list' shows the addresses of healthy instances"),
         ("edit|patch", "change the component's file, then 'pryvd component apply FILE'"),
         (
             "build|pull|push|images|image",
-            "a component's file names its 'image:' or 'artifact:', which 'pryvd component apply FILE' uploads to the cluster"
+            "set 'image:' or 'artifact:' in the component file; 'pryvd component apply FILE' uploads it to the cluster"
         ),
         ("compose|stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
         ("up|down", "'pryvd component apply FILE' starts the components in a file, 'pryvd component delete core' removes one"),
         ("operator", "'pryvd raft peers' lists the voters, 'pryvd snapshot save' saves a snapshot of the cluster's state"),
         (
             "snapshots",
-            "a snapshot is the file that 'pryvd snapshot save FILE' wrote; 'pryvd backup list' shows the backups of instances and of the cluster"
+            "snapshots are plain files, written by 'pryvd snapshot save FILE'. To list backups, run 'pryvd backup list'"
         ),
         ("kill", "'pryvd component restart core/0' restarts an instance, 'pryvd component stop core' stops a component"),
         (

@@ -53,7 +53,7 @@ internal static partial class MachineChecks
 
         if (!Names.IsName(machine.NodeName) || machine.NodeName == "localhost")
         {
-            yield return $"the host name '{machine.NodeName}' cannot name a node. Set another with 'hostnamectl set-hostname "
+            yield return $"the host name '{machine.NodeName}' is not a valid node name. Set another with 'hostnamectl set-hostname "
                 + "NAME'.";
         }
 
@@ -69,7 +69,7 @@ internal static partial class MachineChecks
 
         if (machine.HasIdentity && !machine.IsDaemonRunning)
         {
-            yield return "the machine has the data of a node in /var/lib/pryvd, but no daemon answers. See 'systemctl status pryvd'.";
+            yield return "the machine has pryvd data in /var/lib/pryvd, but no daemon answers. See 'systemctl status pryvd'.";
         }
 
         if (machine.Addresses.Count == 0)

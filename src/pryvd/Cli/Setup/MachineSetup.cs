@@ -122,7 +122,10 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     {
         if (_problems.Count > 0)
         {
-            throw CliException.Failed(string.Join('\n', _problems), "nothing was changed; fix this and run the command again");
+            throw CliException.Failed(
+                string.Join('\n', _problems),
+                "nothing was changed; fix the problem and run the command again"
+            );
         }
     }
 
@@ -141,7 +144,10 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         var accounts = _nodes
             .Where(node => node.Machine.UsesSudo)
             .GroupBy(node => node.User, node => node.Machine.Host)
-            .Select(same => $"On {Lines.Names([.. same])}, {same.Key} joins the group pryvd, which controls the cluster.");
+            .Select(same =>
+                $"On {Lines.Names([.. same])}, {same.Key} is added to the Unix group pryvd, whose members can control the "
+                + "cluster."
+            );
         await Question.Confirm(call, call.Value(options.Yes), string.Join('\n', [.. installs, .. accounts, outcome]));
 
         var errors = await Task.WhenAll(_nodes.Select(node => TryInstallAsync(node, plans[node])));
@@ -184,7 +190,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         AddProblem(
             host,
             address is null
-                ? $"the machine has no address of its own that {Lines.Names(blocked)} could reach."
+                ? $"the machine has no IP address that {Lines.Names(blocked)} can reach."
                 : $"{address} cannot be reached from {Lines.Names(blocked)}. Open TCP port {address.Port} between the machines, "
                     + "in their firewalls and at the provider."
         );

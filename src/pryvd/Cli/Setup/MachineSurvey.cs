@@ -34,14 +34,14 @@ internal sealed class MachineSurvey
         ! has pryvd || echo "status=$(pryvd status -o json 2>/dev/null | tr -d '\n')"
         """;
 
-    private readonly ILookup<string, string> _facts;
+    private readonly ILookup<string, string> _values;
     private readonly JsonNode? _status;
 
     /// <param name="output">The output of <see cref="Script"/>, plus one KEY=VALUE line for the key login_address.</param>
     /// <param name="now">The time on the local machine when the script ran.</param>
     public MachineSurvey(string output, DateTimeOffset now)
     {
-        _facts = output
+        _values = output
             .Split('\n')
             .Select(line => line.Split('=', 2))
             .Where(pair => pair.Length == 2)
@@ -73,9 +73,9 @@ internal sealed class MachineSurvey
     /// <summary>The IPv4 addresses at which other machines may reach this one, beginning with the one that ssh used.</summary>
     public IReadOnlyList<string> Addresses =>
         [
-            .. _facts["login_address"]
+            .. _values["login_address"]
                 .Where(address => !address.StartsWith("127.", StringComparison.Ordinal))
-                .Concat(_facts["address"])
+                .Concat(_values["address"])
                 .Where(address => Uri.CheckHostName(address) == UriHostNameType.IPv4)
                 .Distinct(),
         ];
@@ -99,9 +99,9 @@ internal sealed class MachineSurvey
 
     public string ClusterName => Status("cluster");
 
-    public bool Has(string program) => _facts["program"].Contains(program);
+    public bool Has(string program) => _values["program"].Contains(program);
 
-    private string Fact(string key) => _facts[key].FirstOrDefault() ?? "";
+    private string Fact(string key) => _values[key].FirstOrDefault() ?? "";
 
     private string Status(string key) => _status?[key]?.ToString() ?? "";
 

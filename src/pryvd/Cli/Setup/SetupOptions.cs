@@ -19,7 +19,8 @@ internal sealed class SetupOptions
     public Option<string[]> Packages { get; } =
         new("--package")
         {
-            Description = "The deb or rpm of pryvd; may be repeated [default: the newest in the folder . or out]",
+            Description =
+                "The pryvd package (.deb or .rpm); may be repeated [default: the newest in the current folder or in ./out]",
             HelpName = "FILE",
         };
 

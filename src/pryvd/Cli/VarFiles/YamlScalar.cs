@@ -44,7 +44,8 @@ internal static partial class YamlScalar
         var exponent = json.IndexOfAny(['e', 'E']);
         return exponent < 0
             ? json
-            : $"{json[..exponent]}{(json.Contains('.', StringComparison.Ordinal) ? "" : ".0")}e{(char.IsAsciiDigit(json[exponent + 1]) ? "+" : "")}{json[(exponent + 1)..]}";
+            : $"{json[..exponent]}{(json.Contains('.', StringComparison.Ordinal) ? "" : ".0")}"
+                + $"e{(char.IsAsciiDigit(json[exponent + 1]) ? "+" : "")}{json[(exponent + 1)..]}";
     }
 
     private static bool IsPlain(Scalar scalar) =>

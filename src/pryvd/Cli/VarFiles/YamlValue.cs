@@ -44,7 +44,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         throw errorAt(
             node.Start,
             node.Tag.Value == VarFile.SecretTag
-                ? "!secret must precede the whole value of a key: a secret is encrypted as a whole."
+                ? "!secret must apply to the whole value of a key, because only whole values can be encrypted."
                 : $"the tag {node.Tag.Value} is unknown; only !secret and !!str are supported."
         );
     }

@@ -68,10 +68,16 @@ internal static class BackupForget
             var all = stored.Where(copy => copy.Cluster == own).ToList();
             if (stored.Count > all.Count)
             {
+                var otherClusters = string.Join(
+                    ", ",
+                    stored
+                        .Where(copy => copy.Cluster != own)
+                        .GroupBy(copy => copy.Cluster)
+                        .Select(group => $"{group.Key} has {group.Count()}")
+                );
                 Report.Note(
                     call.Terminal,
-                    "the backups of other clusters in this location are not deleted: "
-                        + $"{string.Join(", ", stored.Where(copy => copy.Cluster != own).GroupBy(copy => copy.Cluster).Select(group => $"{group.Key} has {group.Count()}"))}."
+                    "this location also has backups of other clusters, which are not deleted: " + $"{otherClusters}."
                 );
             }
 
@@ -98,7 +104,7 @@ internal static class BackupForget
             if (id is "" || (id is not null && chosen.Count > 1))
             {
                 throw CliException.Usage(
-                    $"--from '{id}' matches {Count(chosen.Count)}, but must match exactly one backup; nothing was deleted.",
+                    $"--from '{id}' matches {Count(chosen.Count)}, but must match exactly one backup. Nothing was deleted.",
                     "'pryvd backup list' shows the ids"
                 );
             }
@@ -135,7 +141,9 @@ internal static class BackupForget
         var lines = chosen
             .GroupBy(copy => copy.Subject)
             .Select(group =>
-                $"  {group.Key}: {group.Count()}, from {call.Output.Time(group.Min(copy => copy.Time).ToUnixTimeMilliseconds())} to {call.Output.Time(group.Max(copy => copy.Time).ToUnixTimeMilliseconds())}"
+                $"  {group.Key}: {group.Count()}, from "
+                + $"{call.Output.Time(group.Min(copy => copy.Time).ToUnixTimeMilliseconds())} to "
+                + $"{call.Output.Time(group.Max(copy => copy.Time).ToUnixTimeMilliseconds())}"
                 + (all.Count(copy => copy.Subject == group.Key) == group.Count() ? "; no other backup remains" : "")
             );
         return $"{Count(chosen.Count)} will be deleted permanently:\n{string.Join('\n', lines)}";

@@ -19,12 +19,13 @@ internal static class BackupRestore
             Description = "An instance, or 'cluster' if --to is given",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var lost = new Option<bool>("--lost") { Description = "All instances whose data is lost" };
+        var lost = new Option<bool>("--lost") { Description = "Restore all instances whose data is lost" };
         var (user, choice) = (new BackupUser(), new BackupChoice());
         var to = new Option<string>("--to")
         {
             Description =
-                "The target node for an instance that lost its data, or a new local folder to restore the files into. With --place, restoring to a folder works without a cluster",
+                "Where to restore: a node (for an instance that lost its data) or a new local folder. With --place, "
+                + "restoring to a folder needs no cluster",
             HelpName = "NODE|FOLDER",
         };
         var location = new BackupLocationOptions();
@@ -33,7 +34,8 @@ internal static class BackupRestore
         var yes = Flags.Yes();
         return new Verb(
             "restore",
-            "Restore an instance from a backup. The instance keeps running until the backup is fetched and verified, and is rolled back if it does not become healthy",
+            "Restore an instance from a backup. The instance keeps running until the backup is fetched and verified, "
+                + "and is rolled back if it does not become healthy",
             "pryvd backup restore core/1",
             "pryvd backup restore core/1 --at '2026-05-01 12:00'",
             "pryvd backup restore --lost",

@@ -34,7 +34,8 @@ internal static class BackupSetup
         var schedule = new Option<string>("--schedule")
         {
             Description =
-                $"When automatic backups run: a five-field cron expression, in UTC; 'none' for never [default for a new location: {BackupSettings.DefaultSchedule}]",
+                "When automatic backups run: a five-field cron expression, in UTC; 'none' for never [default for a new "
+                + $"location: {BackupSettings.DefaultSchedule}]",
             HelpName = "CRON",
         };
         var keep = new Option<string>("--keep")
@@ -46,7 +47,7 @@ internal static class BackupSetup
         var rate = new Option<string>("--rate") { Description = "Bandwidth limit in bytes per second", HelpName = "SIZE" };
         var keyFile = new Option<string>("--key-file")
         {
-            Description = "The key of existing backups at PLACE; - for standard input",
+            Description = "File with the key of the existing backups at PLACE; - for standard input",
             HelpName = "FILE",
         };
         var credentials = new Option<string[]>("--env")
@@ -152,7 +153,8 @@ internal static class BackupSetup
             {
                 Report.Note(
                     call.Terminal,
-                    $"the folder {createdFolder} did not exist and was created. If the name is wrong, or a disk should be mounted there, delete it and run the command again."
+                    $"the folder {createdFolder} did not exist and was created. If the name is wrong, or a disk should "
+                        + "be mounted there, delete it and run the command again."
                 );
             }
 
@@ -231,7 +233,8 @@ internal static class BackupSetup
         if (shared.Missing.Count > 0)
         {
             throw CliException.Failed(
-                $"{Lines.Names(shared.Missing)} {(shared.Missing.Count == 1 ? "does" : "do")} not have the backups in {to}, so instances there cannot be backed up: the folder must be the same on all nodes.",
+                $"{Lines.Names(shared.Missing)} {(shared.Missing.Count == 1 ? "does" : "do")} not have the backups in "
+                    + $"{to}, so instances there cannot be backed up. All nodes must mount the same shared folder.",
                 $"mount the folder on those nodes and run the command again; or store all backups on one node, as in 'pryvd backup setup n1:{to}'"
             );
         }
@@ -339,7 +342,8 @@ internal static class BackupSetup
             [
                 $"Backups are stored in {location}. Their encryption key is",
                 $"  {newKey}",
-                "The cluster stores the key encrypted. Also keep the key in a safe place outside the cluster: if the cluster is lost, the backups cannot be read without the key.",
+                "The cluster stores the key encrypted. Also keep the key in a safe place outside the cluster: if the "
+                    + "cluster is lost, the backups cannot be read without the key.",
             ];
         (json["keep"], json["schedule"]) = (retention.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
@@ -355,8 +359,10 @@ internal static class BackupSetup
                 .. lines,
                 when,
                 retention.Length > 0
-                    ? $"Each instance's backups are retained according to the policy '{retention}'. The data of deleted users remains in backups until the backups expire: 'pryvd user erase' shows the date."
-                    : "All backups are kept forever, including the data of deleted users. --keep sets a retention policy, and 'pryvd backup forget' deletes individual backups.",
+                    ? $"Each instance's backups are retained according to the policy '{retention}'. The data of deleted "
+                        + "users remains in backups until the backups expire: 'pryvd user erase' shows the date."
+                    : "All backups are kept forever, including the data of deleted users. --keep sets a retention "
+                        + "policy, and 'pryvd backup forget' deletes individual backups.",
             ]
         );
     }

@@ -15,7 +15,7 @@ internal static class BackupWorkVerb
     {
         var verb = new Verb(
             BackupTaskSpec.Verb,
-            $"Run the backup task in {BackupTaskSpec.Variable} with restic; the daemon starts it",
+            $"Run the backup task in {BackupTaskSpec.Variable} with restic (used internally by the daemon)",
             $"pryvd {BackupTaskSpec.Verb}"
         )
         {

@@ -21,7 +21,7 @@ internal static class ChangedBlocksVerb
         };
         var verb = new Verb(
             HotSource.Verb,
-            $"Report which blocks of large files in {HotSource.Variable} have changed; the daemon starts it",
+            $"Report which blocks of large files in {HotSource.Variable} have changed (used internally by the daemon)",
             $"pryvd {HotSource.Verb}"
         )
         {

@@ -37,7 +37,7 @@ internal static class ClusterCreate
                 throw CliException.Usage(
                     $"'{Visible.Sanitize(cluster)}' cannot be the name of a cluster; use letters, digits and '._-', "
                         + $"and not '{ContextFile.Default}'.",
-                    "the name comes first: 'pryvd cluster create prod root@n1 root@n2 root@n3'"
+                    "the cluster name comes first: 'pryvd cluster create prod root@n1 root@n2 root@n3'"
                 );
             }
 

@@ -14,17 +14,16 @@ internal static class ComponentAdopt
         var from = new Option<string>("--from")
         {
             Description =
-                "Folder to move into the instance's home, which must be on the same disk. Write NODE:FOLDER for a "
-                + "folder on another node; the instance then moves to that node. A path that starts with homes/ is "
-                + "relative to the node's data folder",
+                "Folder that becomes the instance's data folder. It must be on the same disk as the node's data. Write "
+                + "NODE:FOLDER for a folder on another node; the instance then moves to that node. A path that starts "
+                + "with homes/ is relative to the node's data folder",
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };
         var asOf = Since.TimeOption(
             "--as-of",
-            "Time at which the folder's data was current. Needed if the marker file is missing and users were removed "
-                + "from the instance. The data of users removed after that time is deleted before the instance serves "
-                + "requests"
+            "Date of the folder's data. Needed if the folder has no pryvd marker file and users were removed from the "
+                + "instance. Users removed after this date are deleted from the data before the instance serves requests"
         );
         return new Verb(
             "adopt",

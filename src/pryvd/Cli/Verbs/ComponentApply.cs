@@ -19,7 +19,7 @@ internal static class ComponentApply
         var noBuild = ComponentArguments.NoBuild();
         var withoutData = new Option<bool>("--without-data")
         {
-            Description = "Apply a compose project even if a service would not see the data that it has in compose",
+            Description = "Apply a compose project even if a service would start without its existing compose data",
         };
         var rehearsal = new RehearsalOptions();
         var yes = Flags.Yes();

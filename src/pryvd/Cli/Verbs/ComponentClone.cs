@@ -12,7 +12,7 @@ internal static class ComponentClone
         var original = ComponentArguments.Name();
         var name = new Argument<string>("NAME") { Description = "Name of the clone" };
         var at = PastTime.Option(
-            "Use the newest history or backup up to this time, such as '1 hour ago' [default: the current data]"
+            "Use the newest snapshot or backup made before this time, such as '1 hour ago' [default: the current data]"
         );
         var (noIsolation, detach, yes) = (CloneFlow.NoIsolation(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(

@@ -86,7 +86,8 @@ internal static class ComponentDelete
                 // Until 0.6: a node that runs release 0.3 ignores the request to delete the component's data, so report that the
                 // data was not deleted.
                 throw CliException.Failed(
-                    $"The data of {Visible.Sanitize(component)} stays on its nodes: this node runs version 0.3.",
+                    $"The data of {Visible.Sanitize(component)} stays on its nodes, because this node runs pryvd 0.3, "
+                        + "which cannot delete it.",
                     "Run the command on another node, or upgrade this one"
                 );
             }

@@ -65,18 +65,18 @@ internal static class ComponentExplain
 
         if (instance.Standby is { } standby)
         {
-            call.Terminal.Out.WriteLine(
-                Visible.Sanitize(
-                    $"its standby on {standby.Node} {(standby.MomentMs == 0 ? "is not complete yet" : $"has the data of {call.Output.Time(standby.MomentMs)}")}{(standby.Problem == "" ? "" : $": {standby.Problem}")}"
-                )
-            );
+            var standbyState =
+                standby.MomentMs == 0 ? "is not complete yet" : $"has the data of {call.Output.Time(standby.MomentMs)}";
+            var standbyError = standby.Problem == "" ? "" : $": {standby.Problem}";
+            call.Terminal.Out.WriteLine(Visible.Sanitize($"its standby on {standby.Node} {standbyState}{standbyError}"));
         }
 
         if (instance.Restarts is { } restarts)
         {
+            var times = restarts.Count == 1 ? "once" : $"{restarts.Count} times";
             call.Terminal.Out.WriteLine(
                 Visible.Sanitize(
-                    $"it exited unexpectedly {(restarts.Count == 1 ? "once" : $"{restarts.Count} times")} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"
+                    $"it exited unexpectedly {times} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"
                 )
             );
         }

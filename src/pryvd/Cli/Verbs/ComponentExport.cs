@@ -16,7 +16,7 @@ internal static class ComponentExport
         var stale = Flags.Stale();
         return new Verb(
             "export",
-            "Print the component file of a running component; applying that file changes nothing",
+            "Print the component file of a running component, in a form that can be applied again",
             "pryvd component export core > core.yaml",
             "pryvd component export core registry > all.yaml"
         )

@@ -60,18 +60,24 @@ internal static class ComponentFailover
         );
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
         var age = standby is { MomentMs: > 0 }
-            ? $"whose data is {Age.Format(Math.Max(0, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() - standby.MomentMs))} old, from {call.Output.Time(standby.MomentMs)}"
+            ? "whose data is "
+                + $"{Age.Format(Math.Max(0, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() - standby.MomentMs))} "
+                + $"old, from {call.Output.Time(standby.MomentMs)}"
             : "whose age is unknown";
         if (standby is { Replaced: true })
         {
             age +=
-                ". The standby is older than the last restore, rollback, adopt or forget-data, so the data that was "
-                + "replaced then comes back";
+                ". The standby predates the last restore, rollback, adopt or forget-data, so a failover brings back "
+                + "the replaced data";
         }
 
+        var machineWarning =
+            home != "" && reply.Instance is { Leased: false }
+                ? $" The machine of node {home} must be off, or both machines may accept writes. Confirm only when it is off."
+                : "";
         return standby is null
             ? $"{Visible.Sanitize(name)} has no standby to fail over to."
             : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. Later writes are "
-                + $"lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both machines may accept writes. Confirm only when it is off." : "")}";
+                + $"lost.{machineWarning}";
     }
 }

@@ -32,10 +32,12 @@ internal static class ComponentForgetData
         {
             var name = call.Value(instance);
             var recovery = call.Terminal.CanPrompt && !call.Value(yes) ? await LostInstances.RecoveryOption(call, name) : null;
+            var recoverable = recovery is null ? "" : $" Some of it can still be recovered: {recovery}.";
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{Visible.Sanitize(name)} will start with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(recovery is null ? "" : $" Some of it can still be recovered: {recovery}.")}"
+                $"{Visible.Sanitize(name)} will start with an empty folder. All its previous data is abandoned and will "
+                    + $"not be used even if it reappears later.{recoverable}"
             );
             var reply = await Decide(
                 call,

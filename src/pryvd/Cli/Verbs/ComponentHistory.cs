@@ -31,17 +31,17 @@ internal static class ComponentHistory
             var table = new TextTable("VERSION", "CHANGED", "BY", "FATE", "DIFFERS", "WHY");
             foreach (var item in history.Versions)
             {
-                var fate = item.Fate;
-                if (fate == Open)
+                var outcome = item.Fate;
+                if (outcome == Open)
                 {
-                    fate = item == history.Versions[0] && history.Deleted is null ? "present" : "";
+                    outcome = item == history.Versions[0] && history.Deleted is null ? "present" : "";
                 }
 
                 table.Row(
                     $"{item.Version}",
                     item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs),
                     Lines.ActorName(item.Actor),
-                    fate,
+                    outcome,
                     Differs(item),
                     item.Reason == "" ? item.Cause : item.Reason
                 );
@@ -57,7 +57,8 @@ internal static class ComponentHistory
             call.Output.Print(
                 json,
                 table,
-                "no versions are stored yet: the history starts with the next change after all nodes run this version of pryvd."
+                "no versions are stored yet. The history starts with the first change after all nodes are upgraded to "
+                    + "this version of pryvd."
             );
             if (history.Deleted is { } deleted && !call.Output.IsJson)
             {
@@ -82,7 +83,7 @@ internal static class ComponentHistory
             ["time"] = item.TimeMs == 0 ? null : Times.Rfc3339(item.TimeMs),
             ["by"] = JsonText.OrNull(item.Actor),
             ["cause"] = JsonText.OrNull(item.Cause),
-            ["fate"] = item.Fate,
+            ["outcome"] = item.Fate,
             ["reason"] = JsonText.OrNull(item.Reason),
             ["fields"] = ComponentJson.Fields(item.Fields),
             ["spec"] = JsonText.Value(item.SpecJson),

@@ -18,7 +18,8 @@ internal static class ComponentImport
         var file = new Argument<string[]>("FILE")
         {
             Description =
-                "A compose file with its override files, a systemd unit with or without its timer, the name of a local unit, or a crontab; - for standard input",
+                "A compose file with its override files, a systemd unit with or without its timer, the name of a local "
+                + "unit, or a crontab; - for standard input",
             Arity = ArgumentArity.OneOrMore,
         };
         var separate = new Option<bool>("--separate")
@@ -37,7 +38,7 @@ internal static class ComponentImport
         var yes = Flags.Yes();
         return new Verb(
             "import",
-            "Convert a compose project, a systemd unit or a crontab to components, and show what differs",
+            "Convert a compose project, a systemd unit or a crontab to components, and report any differences in behavior",
             "pryvd component import compose.yaml > wiki.yaml",
             "pryvd component import compose.yaml production.yaml > wiki.yaml",
             "pryvd component import compose.yaml --output-dir components",
@@ -110,7 +111,7 @@ internal static class ComponentImport
         {
             throw CliException.Failed(
                 "There are no separate secrets to import from a crontab.",
-                "without --secrets, this command creates components that contain all variables of the crontab"
+                "run the command without --secrets: the components that it creates contain all variables of the crontab"
             );
         }
 

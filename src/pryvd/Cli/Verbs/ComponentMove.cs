@@ -25,14 +25,16 @@ internal static class ComponentMove
         var verify = new Option<bool>("--verify")
         {
             Description =
-                "Compare the contents of all files on both nodes, including files that were already verified for a standby on the target node",
+                "Compare the contents of all files on both nodes, even if the target node already has a verified "
+                + "standby copy of them",
         };
         var mayLeave = NodeOperation.MayLeave();
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
             "move",
-            "Move an instance and its data to another node. The instance keeps running while most of the data is copied, and stays on its old node if the move fails",
+            "Move an instance and its data to another node. The instance keeps running while most of the data is "
+                + "copied, and stays on its old node if the move fails",
             "pryvd component move core/1 --to n3",
             "pryvd component move core/1 --limit 50MiB/s --detach"
         )

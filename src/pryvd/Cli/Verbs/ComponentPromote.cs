@@ -10,7 +10,8 @@ internal static class ComponentPromote
         var name = ComponentArguments.Name();
         return new Verb(
             "promote",
-            "Approve the canary of an update, and update the other instances without waiting for each to stay healthy",
+            "Approve the trial (canary) instances of an update, and update the other instances without waiting for "
+                + "each to stay healthy",
             "pryvd component promote core"
         )
         {

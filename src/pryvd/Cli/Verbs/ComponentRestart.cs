@@ -25,7 +25,8 @@ internal static class ComponentRestart
         var yes = Flags.Yes();
         return new Verb(
             Change,
-            "Restart a component, an instance or a part. Instances restart one at a time, and each must become healthy before the next restarts [at most 5m each, or --timeout]",
+            "Restart a component, an instance or a part. Instances restart one at a time, and each must become healthy "
+                + "before the next restarts [at most 5m each, or --timeout]",
             "pryvd component restart core",
             "pryvd component restart core/0",
             "pryvd component restart wiki/worker",

@@ -130,14 +130,15 @@ internal static class ComponentRollback
         if (restorable.Count == 0)
         {
             throw CliException.Failed(
-                $"No data of {Visible.Sanitize(component)} was retained from the time when version {version} was running.",
+                $"{Visible.Sanitize(component)} has no data copy from the time when version {version} was running.",
                 "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup"
             );
         }
 
         var now = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         var ages = restorable.Select(instance =>
-            $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, which is "
+            $"The data of {instance.Id} is rolled back to the copy from "
+            + $"{call.Output.Time(instance.Standby.KeptMomentMs)}, which is "
             + $"{Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
         );
         await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nThe current data is kept as a separate copy for a day.");

@@ -17,7 +17,7 @@ internal static class ComponentShow
         return new Verb(
             "show",
             "Show a component's instances and parts, and the last output of an instance that exited. -o json adds the "
-                + "full spec",
+                + "full component definition",
             "pryvd component show core",
             "pryvd component show core/0"
         )
@@ -75,7 +75,7 @@ internal static class ComponentShow
                     instance.Detail,
                     instance.Restarts is { } last ? $"{call.Output.Time(last.LastMs)}: {last.Last}" : "",
                     instance.Node == ""
-                        ? $"it has no node; 'pryvd component explain {instance.Id}' shows what it waits for"
+                        ? $"it has no node; 'pryvd component explain {instance.Id}' shows what it is waiting for"
                         : instance.Reason,
                 ]);
             }

@@ -49,6 +49,9 @@ internal static class ComponentStop
         });
     }
 
-    private static string Announcement(string component, int running) =>
-        $"{(running == 1 ? $"The only instance of {component} stops" : $"All {running} instances of {component} stop")}. The component is unavailable until 'pryvd component start {component}'.";
+    private static string Announcement(string component, int running)
+    {
+        var effect = running == 1 ? $"The only instance of {component} stops" : $"All {running} instances of {component} stop";
+        return $"{effect}. The component is unavailable until 'pryvd component start {component}'.";
+    }
 }

@@ -74,13 +74,14 @@ internal static class ComponentTakeOver
                     .Concat(
                         starters
                             .Lines(name, journal.Folder)
-                            .Select(line => $"Stays: {line}, which starts {name}; remove this line yourself")
+                            .Select(line => $"Stays: {line}, which starts {name}. Remove this line yourself")
                     )
             );
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the component does not become healthy, {name} is started again."
+                $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the component "
+                    + $"does not become healthy, {name} is started again."
             );
 
             File.Delete(takeOver.Folder.Log);
@@ -95,7 +96,9 @@ internal static class ComponentTakeOver
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
                 $"When you no longer need the old containers, remove them with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
-                $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d --force-recreate' in the project folder. Data written since the take-over is in {takeOver.HomeOf(spec.Name)}."
+                $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d "
+                    + "--force-recreate' in the project folder. Data written since the take-over is in "
+                    + $"{takeOver.HomeOf(spec.Name)}."
             );
         });
     }
@@ -122,13 +125,14 @@ internal static class ComponentTakeOver
         [
             $"Stops: {string.Join(", ", containers.Where(container => container.WasRunning).Reverse().Select(container => container.Name))}",
             .. folders.Zip(sizes, (folder, size) =>
-                $"Copies: {folder.Name} to {folder.HomePath[1..]} in the home{(folder.IsFile ? "" : $", {CurrentMetrics.Size(size)}")}"
+                $"Copies: {folder.Name} to {folder.HomePath[1..]} in the instance's data "
+                + $"folder{(folder.IsFile ? "" : $", {CurrentMetrics.Size(size)}")}"
             ),
             .. notCopied.Select(name => $"Leaves: {name}"),
             .. starters,
             "Takes: about "
                 + $"{DurationText.Format(TimeSpan.FromSeconds(1 + Math.Ceiling(sizes.Sum() / CopyBytesPerSecond)))} while the "
-                + "project keeps running; then the project is down while its programs stop and start",
+                + "project keeps running, then a short downtime while its programs restart",
         ];
         lines.ToList().ForEach(line => call.Terminal.Out.WriteLine(Visible.Sanitize(line)));
     }

@@ -133,7 +133,7 @@ internal static class ComponentTrigger
                 throw new CliException(
                     ExitCode.Conflict,
                     $"{name} was changed in the meantime, and {lost} no longer has a schedule.",
-                    $"'pryvd component show {name.Split('/')[0]}' shows what runs now"
+                    $"'pryvd component show {name.Split('/')[0]}' shows the current state"
                 );
             }
 

@@ -12,7 +12,10 @@ internal static class ContextAdd
     public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NAME") { Description = "Local name for the cluster" };
-        var address = new Argument<string>("ADDRESS") { Description = $"One of its nodes: {ContextAddress.Syntax}" };
+        var address = new Argument<string>("ADDRESS")
+        {
+            Description = $"Address of a node of the cluster: {ContextAddress.Syntax}",
+        };
         return new Verb(
             "add",
             "Save the address of a cluster under a name",
@@ -28,7 +31,8 @@ internal static class ContextAdd
             if (!Names.IsName(contextName) || contextName == ContextFile.Default)
             {
                 throw CliException.Usage(
-                    $"'{Visible.Sanitize(contextName)}' cannot be the name of a context; use letters, digits and '._-', and not '{ContextFile.Default}', which is the daemon of this machine."
+                    $"'{Visible.Sanitize(contextName)}' cannot be the name of a context; use letters, digits and '._-', "
+                        + $"and not '{ContextFile.Default}', which is the daemon of this machine."
                 );
             }
 

@@ -101,7 +101,7 @@ internal static class DataRestore
     }
 
     private static string Warning(string instance, string description) =>
-        $"The data of {instance} will be replaced with {description}. Later writes will be missing.";
+        $"The data of {instance} will be replaced with {description}. Data written after that copy will be missing.";
 
     private sealed record Options(bool Yes, bool MachineOff, string Cause, bool Detach);
 }

@@ -13,7 +13,7 @@ internal static class EventList
 
     public static Verb Create(GlobalOptions globals)
     {
-        var since = Since.Option("Only events since this time, or after this position [default: the newest]");
+        var since = Since.Option("Only events since this time, or after this event position [default: the newest]");
         var subject = new Option<string>("--subject")
         {
             Description = "Only events about this object, for example node/n1 or var/cluster/KEY",

@@ -10,7 +10,7 @@ internal static class EventWatch
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var since = Since.Option("Start with the events since this time, or after this position [default: from now on]");
+        var since = Since.Option("Start with the events since this time, or after this event position [default: from now on]");
         var subject = new Option<string>("--subject")
         {
             Description = "Only events about this object, for example node/n1",

@@ -27,11 +27,12 @@ internal static class GuardVerb
         };
         var end = new Option<bool>("--end")
         {
-            Description = "Stop all processes that this data folder's guard runs, then stop the guard",
+            Description = "Stop all instances that the guard process of this data folder supervises, then stop the guard",
         };
         return new Verb(
             "guard",
-            "Run the guard, which supervises this node's instances and keeps running when the daemon restarts. The daemon starts it automatically. --socket sets the guard's own socket",
+            "Run the guard process, which supervises this node's instances and keeps running when the daemon restarts. "
+                + "The daemon starts it automatically. --socket sets the guard's own socket",
             "pryvd guard --data-dir /var/lib/pryvd"
         )
         {
@@ -48,7 +49,7 @@ internal static class GuardVerb
             }
 
             return await GuardShutdown.RunAsync(call.Value(folder)!) is { } error
-                ? throw CliException.Failed("The guard could not be stopped.", error)
+                ? throw CliException.Failed("The guard process could not be stopped.", error)
                 : ExitCode.Done;
         });
     }

@@ -112,7 +112,7 @@ internal static class HttpsEnable
         {
             throw new CliException(
                 ExitCode.Conflict,
-                $"The cluster has its own version of {Lines.Names(changed)}, which differs from the built-in one.",
+                $"The component {Lines.Names(changed)} in the cluster differs from the built-in version.",
                 $"'pryvd component export {string.Join(' ', changed)}' saves that version, and --replace replaces it"
             );
         }

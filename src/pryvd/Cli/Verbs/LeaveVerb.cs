@@ -57,7 +57,8 @@ internal static class LeaveVerb
         )
         + (
             request.Force
-                ? " The cluster is not contacted and may still count this node as a member. If no other voter remains, only the recovery key can unlock the cluster's secrets afterwards."
+                ? " The cluster is not contacted and may still count this node as a member. If no other voter remains, "
+                    + "only the recovery key can unlock the cluster's secrets afterwards."
                 : ""
         );
 }

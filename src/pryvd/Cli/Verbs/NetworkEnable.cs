@@ -26,7 +26,7 @@ internal static class NetworkEnable
         return new Verb(
             "enable",
             "Check all nodes, then turn on the private network. It encrypts traffic between instances, gives them host "
-                + "names, and closes their ports to the outside",
+                + "names, and blocks access to their ports from outside the cluster",
             "pryvd network enable"
         )
         {

@@ -14,7 +14,7 @@ internal static class NetworkStatus
     public static Verb Create(GlobalOptions globals) =>
         new Verb(
             "status",
-            "Measure the connections between the nodes, and list the names and the public ports",
+            "Measure the connections between the nodes, and list the internal host names and the public ports",
             "pryvd network status"
         ).WithAction(globals, async call =>
         {

@@ -17,7 +17,7 @@ internal static class NodeCommission
         var vars = Flags.Vars();
         return new Verb(
             "commission",
-            "Set a node's host-group, tags and vars, before or after it joins; they are stored permanently",
+            "Set a node's group, tags and variables, before or after it joins; they are stored permanently",
             "pryvd node commission n4 --group eu --tag disk=ssd --var rack=r2"
         )
         {

@@ -19,7 +19,8 @@ internal static class NodeDrain
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
             "drain",
-            "Empty a node: stop placing new instances on it, and move its movable instances to other nodes, one per component at a time",
+            "Empty a node: stop placing new instances on it, and move its movable instances to other nodes, one "
+                + "instance of each component at a time",
             "pryvd node drain n2 --cause 'new disk'",
             "pryvd node drain n2 --timeout 20m"
         )
@@ -87,6 +88,8 @@ internal static class NodeDrain
             return $"{node} is drained: no instances are left on it; {end}";
         }
 
-        return $"{node} is drained, except for instances that have data on it or are not running: {string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its data, {end}";
+        return $"{node} is drained, except for instances that have data on it or are not running: "
+            + $"{string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its "
+            + $"data, {end}";
     }
 }

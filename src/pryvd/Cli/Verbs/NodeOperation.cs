@@ -16,7 +16,10 @@ internal static class NodeOperation
     public static Option<string> Cause() => new("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
 
     public static Option<bool> MayLeave() =>
-        new("--may-leave") { Description = "Allow the data to leave the location that the component's 'stays_in' specifies" };
+        new("--may-leave")
+        {
+            Description = "Allow the data to leave the location to which 'stays_in' in the component file restricts it",
+        };
 
     public static Option<bool> AcceptLoss() =>
         new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };

@@ -84,10 +84,11 @@ internal static class NodeShow
 
         foreach (var deleted in running.Deleted.Where(deleted => deleted.Nodes.Contains(node)))
         {
+            var until = deleted.EndsMs == 0 ? "" : $" until {call.Output.Time(deleted.EndsMs)}";
             table.Row(
                 deleted.Name,
                 "deleted",
-                $"its data stays here{(deleted.EndsMs == 0 ? "" : $" until {call.Output.Time(deleted.EndsMs)}")}; 'pryvd component delete {deleted.Name} --purge' frees the space"
+                $"its data stays here{until}; 'pryvd component delete {deleted.Name} --purge' frees the space"
             );
         }
 

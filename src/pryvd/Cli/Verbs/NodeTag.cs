@@ -56,7 +56,9 @@ internal static class NodeTag
             var instances = await InstancesOn.Node(call, node);
             return instances.Count == 0
                 ? ""
-                : $" The node accepts no new instances. These instances remain: {Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
+                : " The node accepts no new instances. These instances remain: "
+                    + $"{Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component "
+                    + "move' and 'pryvd node drain' move them to other nodes.";
         }
         catch (RpcException)
         {

@@ -31,14 +31,14 @@ internal static class NodeUseBtrfs
         };
         var fstab = new Option<string>("--fstab")
         {
-            Description = $"The file that gets the line for the mount [default: {BtrfsMigration.SystemFstab}]",
+            Description = $"The fstab file to which the mount is added [default: {BtrfsMigration.SystemFstab}]",
             HelpName = "FILE",
         };
         var yes = Flags.Yes();
         return new Verb(
             Name,
-            "Put the homes of this machine on Btrfs, where a snapshot of any size is instant. "
-                + "The daemon and the instances must be stopped",
+            "Move this machine's instance data to Btrfs, which makes snapshots instant. The daemon and the instances "
+                + "must be stopped",
             "pryvd node use-btrfs --device /dev/sdb",
             "pryvd node use-btrfs --size 100GiB"
         )

@@ -11,7 +11,7 @@ internal static class NodeWatch
     public static Verb Create(GlobalOptions globals)
     {
         var since = Since.Option(
-            "Only changes since this time, or after this position [default: the current nodes, then changes]"
+            "Only changes since this time, or after this event position [default: the current nodes, then changes]"
         );
         return new Verb(
             "watch",

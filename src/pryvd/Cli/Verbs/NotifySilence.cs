@@ -61,7 +61,8 @@ internal static class NotifySilence
             {
                 call.Output.Print(
                     json,
-                    $"All alerts are silenced until {call.Output.Time(reply.UntilMs)}, including those for {what}; --end without a name ends that silence."
+                    $"All alerts are silenced until {call.Output.Time(reply.UntilMs)}, including those for {what}. To "
+                        + "end that silence, use --end without a name."
                 );
             }
             else

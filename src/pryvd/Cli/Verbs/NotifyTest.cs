@@ -29,7 +29,8 @@ internal static class NotifyTest
                 throw new CliException(
                     ExitCode.Failed,
                     $"The message to {receiver} was not delivered: {Visible.Sanitize(reply.Answer)}",
-                    $"the message was sent by the current leader, {reply.Node}; after a leader change, messages are sent from the new leader's machine"
+                    $"the message was sent by the current leader, {reply.Node}. After a leader change, the new leader "
+                        + "sends them"
                 );
             }
 

@@ -24,7 +24,7 @@ internal static class RaftDigest
         var stale = Flags.Stale();
         return new Verb(
             "digest",
-            "Print a hash of this node's state, which is equal on all nodes at the same index",
+            "Print a hash of this node's state, which is the same on all nodes at the same log index",
             "pryvd raft digest",
             "pryvd raft digest --at-least 1200 -o json"
         )

@@ -21,7 +21,9 @@ internal static class RaftRecover
         var yes = Flags.Yes();
         return new Verb(
             "recover",
-            "Recover from the permanent loss of a majority: start a new epoch with this node alone. The command shows the node's last log entry and asks for confirmation. Confirm on only one node: the one with the highest term, and then the highest index",
+            "Recover from the permanent loss of a majority of voters: restart the cluster with only this node. The "
+                + "command shows the node's last log entry and asks for confirmation. Confirm on only one node: the one with "
+                + "the highest term, and then the highest index",
             "pryvd raft recover",
             "pryvd raft recover --yes -o json"
         )
@@ -49,9 +51,9 @@ internal static class RaftRecover
     }
 
     private static string ConfirmationText(RecoverReply reply) =>
-        $"{reply.Message} This node has entries up to {reply.LastIndex} (term {reply.LastTerm}) and knows that those up "
-        + $"to {reply.CommitIndex} are committed. Later entries on other nodes are lost. Members that must join again: "
-        + $"{(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
+        $"{reply.Message} This node has log entries up to {reply.LastIndex} (term {reply.LastTerm}), of which those up "
+        + $"to {reply.CommitIndex} are known to be committed. Later entries on other nodes are lost. Members that must "
+        + $"join again: {(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
 
     private static JsonObject ToJson(RecoverReply reply) =>
         new()

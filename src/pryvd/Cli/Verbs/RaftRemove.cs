@@ -25,7 +25,8 @@ internal static class RaftRemove
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{call.Value(member)} is removed from the consensus group and can never rejoin as the same member. If it belongs to a node, that node is decommissioned and needs a new token to rejoin."
+                $"{call.Value(member)} is removed from the consensus group and can never rejoin as the same member. If "
+                    + "it belongs to a node, that node is decommissioned and needs a new token to rejoin."
             );
             var request = new RemoveMemberRequest { Member = call.Value(member) };
             var reply = await call.Once(options => call.Daemon.Raft.RemoveMemberAsync(request, options));

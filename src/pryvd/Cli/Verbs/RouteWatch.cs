@@ -30,6 +30,12 @@ internal static class RouteWatch
             )
         );
 
-    private static string Line(string name, IReadOnlyCollection<RouteTarget> targets) =>
-        $"  {name} -> {(targets.Count == 0 ? "none" : string.Join(",", targets.Select(target => $"{target.Instance}@{new HostAndPort(target.Address, target.Port)}")))}";
+    private static string Line(string name, IReadOnlyCollection<RouteTarget> targets)
+    {
+        var addresses =
+            targets.Count == 0
+                ? "none"
+                : string.Join(",", targets.Select(target => $"{target.Instance}@{new HostAndPort(target.Address, target.Port)}"));
+        return $"  {name} -> {addresses}";
+    }
 }

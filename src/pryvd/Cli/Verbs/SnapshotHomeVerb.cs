@@ -22,7 +22,7 @@ internal static class SnapshotHomeVerb
         var pauseMs = new Argument<int>("MILLISECONDS") { Description = "How long the instance may be paused" };
         var verb = new Verb(
             HomeSnapshot.Verb,
-            "Copy the data of a running instance; the daemon starts it",
+            "Copy the data of a running instance (used internally by the daemon)",
             $"pryvd {HomeSnapshot.Verb} /var/lib/pryvd core/0 /var/lib/pryvd/homes/core/0.moving-7 1000"
         )
         {

@@ -44,7 +44,7 @@ internal static class SnapshotRestore
         var yes = Flags.Yes();
         return new Verb(
             "restore",
-            "Restore a cluster from a snapshot on one node, as a new epoch. The daemon must be stopped",
+            "Restore a cluster from a snapshot on one node, which starts a new cluster epoch. The daemon must be stopped",
             "pryvd snapshot restore state.snapshot --data-dir /var/lib/pryvd --recovery-key recovery.key"
         )
         {
@@ -65,7 +65,8 @@ internal static class SnapshotRestore
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{source} will be restored to {target} as a new epoch. Changes made after the snapshot are lost, and all other nodes of the cluster must join again."
+                $"{source} will be restored to {target}, which starts a new cluster epoch. Changes made after the "
+                    + "snapshot are lost, and all other nodes of the cluster must join again."
             );
             var secret = await BoundedText.Secret(call.Value(key)!, "recovery key", call.Terminal, call.Stop);
             var restored = await call.EntryPoints!.Snapshots.Restore(

@@ -16,7 +16,7 @@ internal static class TakeOverEndVerb
     {
         var verb = new Verb(
             TakeOverRecovery.Verb,
-            "Finish or roll back an interrupted take-over of a compose project; started by the daemon",
+            "Finish or roll back an interrupted take-over of a compose project (used internally by the daemon)",
             $"pryvd {TakeOverRecovery.Verb}"
         )
         {

@@ -25,8 +25,8 @@ internal static class UserAdd
         var location = new Option<string>("--in")
         {
             Description =
-                "Location in which the user's data must stay: a datacenter, or a value of the tag that the component's "
-                + "'stays_in' names",
+                "Location where the user's data must stay: a datacenter, or a tag value if the component's 'stays_in' "
+                + "names a tag",
             HelpName = "PLACE",
         };
         var tags = Flags.Tags();

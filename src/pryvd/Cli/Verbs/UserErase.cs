@@ -15,7 +15,8 @@ internal static class UserErase
         var (name, component, cause, yes) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause(), Flags.Yes());
         return new Verb(
             "erase",
-            "Delete all data of a user from instances and backups. Reports what was deleted, and how long the data remains in copies of whole instances. Safe to run again",
+            "Delete all data of a user from instances and backups. Reports what was deleted, and how long the data "
+                + "remains in copies of whole instances. Safe to run again",
             "pryvd user erase ana",
             "pryvd user erase ana --yes -o json"
         )
@@ -81,7 +82,7 @@ internal static class UserErase
             call.Terminal.Out.WriteLine(
                 $"\nIf one of these copies is restored before it expires, the data of {Visible.Sanitize(user)} is "
                     + "deleted before the instance serves requests. 'pryvd backup forget' deletes backups earlier. An old "
-                    + "data folder may contain data that its instance has lost; if the instance lacks nothing, remove the "
+                    + "data folder may contain data that is missing from its instance. If nothing is missing, remove the "
                     + "folder with 'pryvd data delete'."
             );
         }

@@ -29,7 +29,7 @@ internal static class UserMove
         );
         var frozen = Flags.Duration(
             "--max-frozen",
-            "Maximum time for which the user cannot write; if it is exceeded, the move is rolled back [default: 1m]"
+            "How long the user's writes may be blocked. If the limit is exceeded, the move is rolled back [default: 1m]"
         );
         var mayLeave = NodeOperation.MayLeave();
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };

@@ -28,7 +28,7 @@ internal static class UserPlan
                     ["reason"] = move.Reason,
                 }),
             };
-            call.Output.Print(json, table, "no node with users is short of resources.");
+            call.Output.Print(json, table, "no node that stores users is overloaded.");
             if (!call.Output.IsJson)
             {
                 Report.Note(

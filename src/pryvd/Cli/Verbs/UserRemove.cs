@@ -13,7 +13,7 @@ internal static class UserRemove
         var component = UserArguments.Component();
         return new Verb(
             "remove",
-            "Remove users from the cluster's directory; their data stays in the instance until the component deletes it",
+            "Remove users from the cluster's user list; their data stays in the instance until the component deletes it",
             "pryvd user remove ana"
         )
         {

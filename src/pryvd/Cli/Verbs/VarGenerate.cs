@@ -27,8 +27,8 @@ internal static class VarGenerate
         var name = new Option<string>("--certificate")
         {
             Description =
-                "Generate a certificate and key (PEM) for this host name. The certificate is for TLS between programs "
-                + "that share it and trust no other",
+                "Generate a certificate and key (PEM) for this host name. The certificate is self-signed, for TLS "
+                + "between programs that share it",
             HelpName = "NAME",
             Validators = { result => CheckName(result) },
         };

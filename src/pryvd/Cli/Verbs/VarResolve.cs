@@ -25,7 +25,8 @@ internal static class VarResolve
         var stale = Flags.Stale();
         return new Verb(
             "resolve",
-            "Show the values that a component on a node sees, and which values they override (component > node > group > cluster)",
+            "Show the effective variables of a component on a node, and which values they override (component > node > "
+                + "group > cluster)",
             "pryvd var resolve --node n1",
             "pryvd var resolve --node n1 --component core -o json"
         )

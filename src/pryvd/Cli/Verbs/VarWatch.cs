@@ -13,7 +13,7 @@ internal static class VarWatch
         var scope = Flags.Scope("--scope", "Only this scope [default: all]");
         var prefix = new Option<string>("--prefix") { Description = "Only keys that start with this text", HelpName = "TEXT" };
         var since = Since.Option(
-            "Only changes since this time, or after this position [default: the current variables, then changes]"
+            "Only changes since this time, or after this event position [default: the current variables, then changes]"
         );
         return new Verb(
             "watch",

@@ -149,9 +149,8 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     {
         if (Read() is { } previous && (previous.Guard != guard || (previous.Instance is { } other && other != instance)))
         {
-            throw new EngineException(
-                $"A container named {name} already exists {(previous.Guard == guard ? $"for {previous.Instance}" : "that was not started by this guard")}. Rename or remove it."
-            );
+            var owner = previous.Guard == guard ? $"for {previous.Instance}" : "that was not started by this guard";
+            throw new EngineException($"A container named {name} already exists {owner}. Rename or remove it.");
         }
 
         Remove();

@@ -275,7 +275,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
                 throw new EngineUnresponsiveException(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"The container engine at {container.Engine.Path} did not report the exit code of a command in {ContainerName} within {request.TimeoutMs} ms."
+                        $"The container engine at {container.Engine.Path} did not report the exit code of a command in "
+                            + $"{ContainerName} within {request.TimeoutMs} ms."
                     )
                 );
             }

@@ -99,7 +99,9 @@ internal sealed class ContainerVolumes(Engine engine, string container)
         )
         {
             throw new EngineException(
-                $"podman cannot mount {volume.Target} with a password that contains a comma. Write username=NAME and password=... into a file on every node, such as /etc/nas.credentials, and reference the file in the options: credentials=/etc/nas.credentials."
+                $"podman cannot mount {volume.Target} with a password that contains a comma. Write username=NAME and "
+                    + "password=... into a file on every node, such as /etc/nas.credentials, and reference the file in the "
+                    + "options: credentials=/etc/nas.credentials."
             );
         }
     }

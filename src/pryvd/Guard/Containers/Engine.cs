@@ -126,8 +126,10 @@ internal sealed class Engine(string path)
         catch (SocketException missing)
         {
             socket.Dispose();
+            var reason = File.Exists(path) ? missing.Message : "there is no such socket";
             throw new EngineMissingException(
-                $"No container engine listens at {path} on this node: {(File.Exists(path) ? missing.Message : "there is no such socket")}. Install docker or podman and start it ('systemctl enable --now podman.socket'), or set container_engine."
+                $"No container engine listens at {path} on this node: {reason}. Install docker or podman and start it "
+                    + "('systemctl enable --now podman.socket'), or set container_engine."
             );
         }
     }

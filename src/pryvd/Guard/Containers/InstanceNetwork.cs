@@ -162,7 +162,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             return IsFromComposeProject(component, other, requested.Range)
                 ? other
                 : throw new EngineException(
-                    $"The parts have fixed addresses in {requested.Range}, but the unrelated container network {NameOf(other)} already uses {RangeOf(other).Subnet}. Remove that network if it is unused ('docker network rm {NameOf(other)}'), or change or remove the parts' 'address'."
+                    $"The parts have fixed addresses in {requested.Range}, but the unrelated container network "
+                        + $"{NameOf(other)} already uses {RangeOf(other).Subnet}. Remove that network if it is unused "
+                        + $"('docker network rm {NameOf(other)}'), or change or remove the parts' 'address'."
                 );
         }
     }
@@ -251,7 +253,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         catch (EngineException rejection) when (rejection.Message.Contains(PoolErrorKeyword, StringComparison.Ordinal))
         {
             throw new EngineException(
-                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf."
+                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove "
+                    + "unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: "
+                    + "'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf."
             );
         }
     }

@@ -74,7 +74,7 @@ internal static class Namespaces
             // Give this thread its own working directory first. The kernel does not let a thread change its mount namespace while
             // it shares its working directory with other threads.
             Require(Unshare(CloneFs), "detach a thread");
-            files.ForEach(file => Require(SetNamespace(file, 0), "join the namespaces of its other programs"));
+            files.ForEach(file => Require(SetNamespace(file, 0), "join the namespaces of the clone's other programs"));
             return true;
         }
         finally

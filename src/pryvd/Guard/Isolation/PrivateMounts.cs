@@ -37,7 +37,7 @@ internal static class PrivateMounts
     {
         if (new FileInfo("/proc/thread-self/ns/mnt").LinkTarget == new FileInfo("/proc/self/ns/mnt").LinkTarget)
         {
-            throw new InvalidOperationException("The thread has no mount namespace of its own.");
+            throw new InvalidOperationException("The thread is not in a private mount namespace.");
         }
 
         Namespaces.Require(Mount(null, "/", null, Slave | Recursive, null), "detach the clone's mounts from the machine");

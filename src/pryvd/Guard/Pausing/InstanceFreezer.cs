@@ -66,7 +66,7 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
     public void Thaw(GuardCaller caller, ulong freezeId, ulong id)
     {
         var freeze = _all.Find(freeze => freeze.Caller == caller && freeze.Id == freezeId)
-            ?? throw new GuardException("Nothing is paused for this request.");
+            ?? throw new GuardException("No instance is paused for this request.");
         freeze.ThawRequestId = id;
         freeze.Freezer.End();
         Finish(freeze);
@@ -132,8 +132,9 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         }
 
         freeze.Runs.ForEach(run => run.Record.Run.HeldUntilBootMs = BootClock.NowMs());
+        var abortReason = freeze.Freezer.AbortReason.Length > 0 ? $"; {freeze.Freezer.AbortReason}" : "";
         log.Log(
-            $"{freeze.Instance.Instance}: {freeze.Freezer.Processes} processes were paused for {freeze.Freezer.FrozenMs} ms{(freeze.Freezer.AbortReason.Length > 0 ? $"; {freeze.Freezer.AbortReason}" : "")}"
+            $"{freeze.Instance.Instance}: {freeze.Freezer.Processes} processes were paused for {freeze.Freezer.FrozenMs} ms{abortReason}"
         );
         Finish(freeze);
     }

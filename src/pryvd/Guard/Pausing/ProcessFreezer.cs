@@ -65,7 +65,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
                 onFrozen();
                 if (!_end.Wait(RemainingMs))
                 {
-                    End($"the pause reached its limit of {timeoutMs} ms");
+                    End($"the instance was paused for the maximum of {timeoutMs} ms");
                 }
             }
             else

@@ -19,7 +19,7 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> onDisco
     {
         if (_callers.Count == MaxCallers)
         {
-            Drop(_callers[0], "there are too many connections, and this connection is the oldest");
+            Drop(_callers[0], "there are too many connections, so the oldest one is closed");
         }
 
         _callers.Add(new GuardCaller(connection));

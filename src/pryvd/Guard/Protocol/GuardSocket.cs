@@ -45,7 +45,7 @@ internal sealed class GuardSocket : IDisposable
         if (!isBound)
         {
             throw new GuardException(
-                $"The socket {path} cannot be bound: {reason}. Does its folder exist, and may this user write to it?"
+                $"The socket {path} cannot be bound: {reason}. Check that its folder exists and that this user can write to it."
             );
         }
 

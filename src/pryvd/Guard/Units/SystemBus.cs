@@ -121,7 +121,8 @@ internal sealed class SystemBus : IDisposable
     private static SystemdUnresponsiveException Unreachable(string reason) => new(UnreachableMessage(reason));
 
     private static string UnreachableMessage(string reason) =>
-        $"systemd cannot be reached on this node: {reason}. Components with 'driver: systemd' need systemd as the machine's first process, and its bus (package dbus); or use 'driver: process'.";
+        $"systemd cannot be reached on this node: {reason}. Components with 'driver: systemd' need systemd as the init "
+        + "system, and the package dbus. Install them, or use 'driver: process'.";
 
     // Classifies a D-Bus error by its name. Only the name shows whether systemd is missing, timed out or rejected the request.
     private static BusRejection? RejectionOf(SdBus.BusError fault)

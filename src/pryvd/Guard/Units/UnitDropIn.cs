@@ -73,7 +73,8 @@ internal static class UnitDropIn
         if (request.Settings.FirstOrDefault(line => !SystemdSettings.IsOneLine(line)) is { } broken)
         {
             throw new GuardException(
-                $"'{broken.Split('=')[0]}' under 'unit' has several lines or ends with a backslash, which systemd would misread. Check the values of its variables."
+                $"'{broken.Split('=')[0]}' under 'unit' has several lines or ends with a backslash, which systemd would "
+                    + "misread. Check the values of its variables."
             );
         }
 

@@ -57,13 +57,12 @@ public static class Clones
 
         if (spec.Parts.Any(part => part.Image is null) && spec.Parts.Any(part => part.Image is not null))
         {
-            return "the component's parts are both containers and plain processes, and they reach each other through the "
-                + "node's network";
+            return "the component mixes containers and plain processes, which communicate through the node's network";
         }
 
         if (spec.Parts.FirstOrDefault(part => part.Network == PartNetwork.Node) is { } onNode)
         {
-            return $"its part {onNode.Name} uses the network of the node";
+            return $"its part {onNode.Name} uses the host network";
         }
 
         return spec.ProcessSpecs.Any(HasHostAccess)
@@ -81,7 +80,7 @@ public static class Clones
 
         if (original.IsReplicated)
         {
-            yield return "The clone is a primary without followers. Writes that wait for a follower do not complete.";
+            yield return "The clone is a primary without replicas, so writes that wait for a replica never complete.";
         }
 
         var hasMounts = original.ProcessSpecs.Any(program =>

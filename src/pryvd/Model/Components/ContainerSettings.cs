@@ -83,9 +83,9 @@ public static class ContainerSettings
             ContainerSettingKind.List,
             "^/[^:]*:/[^:]+(:(ro|r?(slave|shared|private))(,(ro|r?(slave|shared|private)))*)?$",
             "PATH:PATH, PATH:PATH:ro or PATH:PATH:rslave",
-            "Host files and folders to mount, with their paths in the container: /run/docker.sock:/run/docker.sock. "
-                + "They do not move with the instance. With rslave the container also sees file systems that are mounted at "
-                + "that path later."
+            "Host files and folders to mount in the container, such as /run/docker.sock:/run/docker.sock. They do not "
+                + "move with the instance. With rslave the container also sees file systems that are mounted at that path "
+                + "later."
         )
         {
             LegacyPattern = "^/[^:]*:/[^:]+(:ro)?$",
@@ -205,7 +205,8 @@ public static class ContainerSettings
             ContainerSettingKind.List,
             @"^\S+ /\S+ \S+( \S+)?$",
             "DEVICE PATH TYPE OPTIONS",
-            "Volumes that the engine mounts, in fstab syntax, such as :/films /films nfs addr=10.0.0.9,ro. They do not move with the instance and are not backed up."
+            "Volumes that the engine mounts, in fstab syntax, such as :/films /films nfs addr=10.0.0.9,ro. They do not "
+                + "move with the instance and are not backed up."
         ),
         new(
             Terminal,
@@ -219,7 +220,7 @@ public static class ContainerSettings
             ContainerSettingKind.Flag,
             "^true$",
             "true or false",
-            "Whether standard input stays open, although nothing is written to it (default false)."
+            "Whether the container's standard input stays open (default false)."
         ),
         new(
             "domainname",
@@ -247,7 +248,7 @@ public static class ContainerSettings
             "cpu_shares",
             ContainerSettingKind.Text,
             "^[0-9]{1,6}$",
-            "a number, 1024 for the usual share",
+            "a number; the default is 1024",
             "Relative CPU weight under contention (default 1024)."
         ),
         new(

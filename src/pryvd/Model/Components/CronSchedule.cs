@@ -15,12 +15,14 @@ public static class CronSchedule
     {
         if (Parse(schedule.At) is not { Count: > 0 })
         {
-            return $"'{Clip.To(schedule.At, 64)}' is not a valid schedule; use five cron fields (minute, hour, day, month, weekday), such as '0 3 * * *', or one of {string.Join(", ", Macros)}";
+            return $"'{Clip.To(schedule.At, 64)}' is not a valid schedule; use five cron fields (minute, hour, day, month, "
+                + $"weekday), such as '0 3 * * *', or one of {string.Join(", ", Macros)}";
         }
 
         if (!TimeZoneInfo.TryFindSystemTimeZoneById(schedule.Zone, out _))
         {
-            return $"this node does not know the time zone '{Clip.To(schedule.Zone, 64)}'; use a name such as Europe/Zurich. If the name is correct, install tzdata";
+            return $"this node does not know the time zone '{Clip.To(schedule.Zone, 64)}'; use a name such as Europe/Zurich. "
+                + "If the name is correct, install tzdata";
         }
 
         return Next(schedule, 0) is null ? $"'{schedule.At}' is never due, because there is no such date" : null;

@@ -38,8 +38,8 @@ public static class HookNames
         (Delete, "Deletes any data of PRYVD_USER from this instance."),
         (
             Users,
-            "Prints the instance's users, one per line, so that the cluster can locate them. The hook may print a "
-                + "partial list. On the next call it then continues after PRYVD_SINCE."
+            "Prints the instance's users, one per line, so that the cluster can locate them. If the hook prints a "
+                + "partial list, the next call must continue after PRYVD_SINCE."
         ),
         (Follow, "Starts replicating from the primary."),
         (Promote, "Promotes this replica to primary."),
@@ -53,7 +53,8 @@ public static class HookNames
         (CheckRestore, "Succeeds when the restored data in PRYVD_DATA can be used."),
         (
             Release,
-            "Runs once per version, using the new version, before the previous version is replaced. If the hook fails, the previous version keeps running."
+            "Runs once with each new version, before that version replaces the previous one. If the hook fails, the "
+                + "previous version keeps running."
         ),
     ];
 }

@@ -41,8 +41,11 @@ public static class LostHome
 
     /// <summary>For an instance whose node was removed, describes what happened and the commands that recover it.</summary>
     public static string Explain(ClusterState state, Assignment assignment) =>
-        $"its data was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed from the cluster. {PreviousCopyAdvice(state, assignment)}{StandbyAdvice(state, assignment)}'pryvd backup restore {assignment.Instance.First}' restores its last backup on another node, "
-        + $"'pryvd component adopt {assignment.Instance} --from NODE:/FOLDER' uses a folder that has its data, and 'pryvd component forget-data {assignment.Instance}' starts it empty";
+        $"its data was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed "
+        + $"from the cluster. {PreviousCopyAdvice(state, assignment)}{StandbyAdvice(state, assignment)}'pryvd backup "
+        + $"restore {assignment.Instance.First}' restores its last backup on another node, 'pryvd component adopt "
+        + $"{assignment.Instance} --from NODE:/FOLDER' uses a folder that has its data, and 'pryvd component forget-data "
+        + $"{assignment.Instance}' starts it empty";
 
     /// <summary>Returns true if data newer than the last backup may exist.</summary>
     public static bool HasNewerData(ClusterState state, Assignment assignment) =>
@@ -63,7 +66,8 @@ public static class LostHome
             state.TimeMs - state.PastMs(job.ChangedMs) < (job.Get(Job.Keep) ?? DefaultRetentionMs)
             || IsStillRetained(state, assignment, job, node)
         )
-            ? $"Node {node.Name} {LegacyPhrases.PreviousCopy}: 'pryvd component adopt {assignment.Instance} --from {node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
+            ? $"Node {node.Name} {LegacyPhrases.PreviousCopy}: 'pryvd component adopt {assignment.Instance} --from "
+                + $"{node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
             : "";
 
     /// <summary>

@@ -23,8 +23,10 @@ public static class PlacementReason
             state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value,
             state.Jobs.GetValueOrDefault(assignment.HomeJob)
         );
+        var data = assignment.HomeMade ? " and has its data" : "";
+        var moved = move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})";
         return assignment.Spec.KeepsData
-            ? $"node {node} is its home{(assignment.HomeMade ? " and has its data" : "")}{(move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})")}"
+            ? $"node {node} is its home{data}{moved}"
             : $"the instance was placed on node {node}, and stays there until that node is drained, dies or leaves the "
                 + "cluster";
     }

@@ -51,7 +51,7 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
             [] => Unknown(
                 processes.TrueForAll(process => process.Part.Length == 0)
                     ? $"{segments[0]} has no parts; omit '/{part}'."
-                    : $"{segments[0]} has no part {part}; there are {Choices(processes)}."
+                    : $"{segments[0]} has no part {part}; the valid names are {Choices(processes)}."
             ),
             var several => new ProcessSelection(null, $"{text} is ambiguous; specify one of {Choices(several)}."),
         };
@@ -77,7 +77,9 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
             .Select(item => $"{item.Name}/{name}")
             .Take(MaxChoices)
             .ToList();
-        return $"There is no component '{Clip.To(name, Names.MaxName)}'; {(parts.Count > 0 ? $"did you mean {string.Join(" or ", parts)}?" : "'pryvd component list' shows the existing ones.")}";
+        var hint =
+            parts.Count > 0 ? $"did you mean {string.Join(" or ", parts)}?" : "'pryvd component list' shows the existing ones.";
+        return $"There is no component '{Clip.To(name, Names.MaxName)}'; {hint}";
     }
 
     private static string Choices(IReadOnlyCollection<InstanceId> processes) =>

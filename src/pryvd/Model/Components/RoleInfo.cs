@@ -81,6 +81,7 @@ public sealed record PrimaryInfo(
     public string Fingerprint =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Instance} {Generation} {Address} {string.Join(' ', Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"))}"
+            $"{Instance} {Generation} {Address} "
+                + $"{string.Join(' ', Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"))}"
         );
 }

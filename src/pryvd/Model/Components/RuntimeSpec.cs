@@ -73,7 +73,8 @@ public static class RuntimeSpec
                 : string.Join(
                     ' ',
                     spec.Parts.Select(other =>
-                        $"{other.Name}:{other.Image is null}:{other.Network}:{string.Join(',', other.Names)}{(other.Address.Length > 0 ? $":{other.Address}" : "")}"
+                        $"{other.Name}:{other.Image is null}:{other.Network}:{string.Join(',', other.Names)}"
+                        + (other.Address.Length > 0 ? $":{other.Address}" : "")
                     )
                 )
         );

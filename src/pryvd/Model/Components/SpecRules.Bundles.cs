@@ -14,7 +14,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "bundles",
-                "bundles are only for containers; add image, or put the files into the artifact"
+                "'bundles' (local files to mount) works only for containers; add 'image', or put the files into the artifact"
             );
         }
 

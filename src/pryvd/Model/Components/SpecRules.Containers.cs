@@ -9,7 +9,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 spec.Container.ContainsKey(ContainerSettings.Entrypoint) ? ContainerSettings.Entrypoint : "container",
-                "this setting is only for containers, but there is no image; add image, or remove the setting"
+                "this setting is only for containers, but there is no image; add 'image', or remove the setting"
             );
         }
 
@@ -29,7 +29,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     path,
-                    $"'{Clip.To(name, 64)}' is unknown or has the wrong number of values; the settings are {string.Join(", ", ContainerSettings.All.Select(known => known.Name))}"
+                    $"'{Clip.To(name, 64)}' is unknown or has the wrong number of values; the settings are "
+                        + $"{string.Join(", ", ContainerSettings.All.Select(known => known.Name))}"
                 );
                 continue;
             }

@@ -17,7 +17,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"files[{i}].path",
-                    $"'{Clip.To(file.Path, 64)}' is not a valid path in the instance's folder of files; use names of letters, digits and ._- joined by /, such as conf.d/site.conf, not ending in .tmp"
+                    $"'{Clip.To(file.Path, 64)}' is not a valid path in the instance's folder of files; use names of "
+                        + "letters, digits and ._- joined by /, such as conf.d/site.conf, not ending in .tmp"
                 );
             }
             else if (spec.Files.Take(i).Any(other => IsWithin(other.Path, file.Path) || IsWithin(file.Path, other.Path)))
@@ -35,7 +36,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"files[{i}].mount",
-                    $"'{Clip.To(file.Mount, 64)}' is not a valid, unique path in a container; give an absolute path in the container, such as /etc/nginx/nginx.conf"
+                    $"'{Clip.To(file.Mount, 64)}' is not a valid, unique path in a container; give an absolute path in "
+                        + "the container, such as /etc/nginx/nginx.conf"
                 );
             }
 
@@ -43,7 +45,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"files[{i}].written",
-                    $"a file that the program writes to is data: list the file under 'data', as {{ "
+                    $"a file that the program writes to must be stored as data: list it under 'data', as {{ "
                         + $"{Clip.To(file.Path, 64)}: /PATH/IN/THE/CONTAINER }}, and remove 'mount'"
                 );
             }

@@ -11,7 +11,7 @@ public static partial class SpecRules
         {
             if (spec.Driver == Driver.Container || spec.Artifact?.Format == ArtifactFormat.Image)
             {
-                yield return new SpecError("driver", "a container needs an image; add image, or choose another driver");
+                yield return new SpecError("driver", "a container needs an image; add 'image', or choose another driver");
             }
 
             yield break;
@@ -21,7 +21,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "driver",
-                $"an image runs as a container, but the driver is {spec.Driver.Word()}; remove either driver or image"
+                $"an image runs as a container, but the driver is {spec.Driver.Word()}; remove either 'driver' or 'image'"
             );
         }
 
@@ -50,7 +50,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "prepare",
-                "prepare steps run on the machine, where the image's files are not available; run the steps when the "
+                "'prepare' steps run on the host, where the image's files are not available. Run the steps when the "
                     + "image is built, or in the container's command"
             );
         }

@@ -21,7 +21,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"routes.{route.Host}{route.Path}",
-                    "a private route must be a whole host name, without a path or a pattern"
+                    "a private route must be a plain host name, without a path or a pattern"
                 );
             }
         }
@@ -54,7 +54,7 @@ public static partial class SpecRules
 
         if (port is { IsLocal: true, Exposure: PortExposure.Public })
         {
-            return "a local port cannot be public; remove either local or public";
+            return "a local port cannot be public; remove either 'local' or 'public'";
         }
 
         if (port.Internal is not { } number)

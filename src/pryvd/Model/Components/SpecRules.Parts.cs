@@ -14,7 +14,13 @@ public static partial class SpecRules
         [
             .. Identity(spec),
             .. spec.Unit.Count > 0
-                ? [new SpecError("unit", "parts run as processes or containers, not as systemd units; remove 'unit'")]
+                ?
+                [
+                    new SpecError(
+                        "unit",
+                        "a component with 'parts' runs processes or containers, not systemd units; remove 'unit'"
+                    ),
+                ]
                 : Array.Empty<SpecError>(),
             .. Parts(spec, hasVars),
             .. Ports(spec),
@@ -45,7 +51,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     path,
-                    $"'{Clip.To(part.Name, 64)}' is not a valid, unique part name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit"
+                    $"'{Clip.To(part.Name, 64)}' is not a valid, unique part name; use at most "
+                        + $"{SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit"
                 );
             }
 
@@ -71,15 +78,14 @@ public static partial class SpecRules
     private static IEnumerable<SpecError> Part(ComponentSpec part, bool hasVars) =>
         [
             .. part.Driver == Driver.Systemd
-                ? [new SpecError("driver", "parts cannot use the systemd driver; remove 'driver'")]
+                ? [new SpecError("driver", "a component with 'parts' cannot use the systemd driver; remove 'driver'")]
                 : Array.Empty<SpecError>(),
             .. part.EachBoot
                 ?
                 [
                     new SpecError(
                         "run",
-                        "a part already runs at each start of its instance, including after each boot of the machine; "
-                            + "write 'run: once'"
+                        "use 'run: once' here: a part already runs at each start of its instance, including after each reboot"
                     ),
                 ]
                 : Array.Empty<SpecError>(),
@@ -135,7 +141,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"after.{name}",
-                    $"{name} is never done, because it is restarted when it exits; add 'run: once' to that part, or "
+                    $"{name} is never done, because it is restarted when it exits. Add 'run: once' to that part, or "
                         + $"wait until it is {PartStage.Healthy.Word()}"
                 );
             }
@@ -179,14 +185,17 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"data.{folder}",
-                    $"'{Clip.To(folder, 64)}' is not a valid folder name; use letters, digits and ._-, starting with a letter or digit, and not '{PrivateFolders}'. For a folder inside another one, append its path: files/incoming"
+                    $"'{Clip.To(folder, 64)}' is not a valid folder name; use letters, digits and ._-, starting with a "
+                        + $"letter or digit, and not '{PrivateFolders}'. For a folder inside another one, append its path: "
+                        + "files/incoming"
                 );
             }
             else if (part.Image?.Data.Contains(path, StringComparer.Ordinal) == false || (part.Image is null && path.Length > 0))
             {
                 yield return new SpecError(
                     $"data.{folder}",
-                    "each folder of a container needs a path in the container; a process has only one folder"
+                    "each data folder of a container needs a path inside the container, and a plain process can have "
+                        + "only one data folder"
                 );
             }
         }
@@ -226,7 +235,7 @@ public static partial class SpecRules
     {
         if (part.Image is null || part.Network.Length > 0)
         {
-            return $"{part.Name} does not have its own address in the network of the instance; remove address";
+            return $"{part.Name} does not have its own address in the network of the instance; remove 'address'";
         }
 
         if (PartAddress.Parse(part.Address) is not { } range)
@@ -242,7 +251,8 @@ public static partial class SpecRules
             )
         )
         {
-            return $"{part.Address} is already in use, or in a different range than the addresses of other parts; all parts share one network";
+            return $"{part.Address} is already in use, or in a different subnet than the other containers, which all share one "
+                + "network";
         }
 
         return null;
@@ -295,7 +305,7 @@ public static partial class SpecRules
 
         if (port.IsLocal)
         {
-            return "'local' already sets the address; remove either local or address";
+            return "'local' already sets the address; remove either 'local' or 'address'";
         }
 
         if (!hasOwnNetwork)

@@ -16,8 +16,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "count",
-                "the component has an instance on each node, so its count cannot be set; to change that, apply a file "
-                    + "with a number as count"
+                "the component has an instance on each node, so its count cannot be set. To change that, set 'count' "
+                    + "to a number in the component file and apply it"
             );
         }
 
@@ -25,13 +25,14 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "replicas",
-                "with an instance on each node, a replica would share a node with another instance; remove replicas, or set count to a number"
+                "'count: each_node' cannot be combined with 'replicas', because two replicas would share a node; "
+                    + "remove 'replicas', or set 'count' to a number"
             );
         }
 
         if (spec.Home is HomePolicy.Move or HomePolicy.Standby)
         {
-            yield return new SpecError("home", "with an instance on each node, instances cannot move; remove home");
+            yield return new SpecError("home", "with an instance on each node, instances cannot move; remove 'home'");
         }
     }
 
@@ -53,10 +54,11 @@ public static partial class SpecRules
             var message = spec switch
             {
                 { OnEachNode: true } =>
-                    "with an instance on each node, instances cannot move, so a standby is of no use; remove standby",
+                    "with an instance on each node, instances cannot move, so they cannot have a standby; remove 'standby'",
                 { IsReplicated: true } =>
                     "a replicated component needs no standby, because replicas have newer data; remove either 'standby' or 'replicas'",
-                _ => $"there is no data to copy with 'home: {spec.Home.Word()}'; remove either standby or home",
+                _ => $"a component with 'home: {spec.Home.Word()}' keeps no data to copy to a standby; remove either "
+                    + "'standby' or 'home'",
             };
             yield return new SpecError("standby", message);
         }
@@ -73,7 +75,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "home",
-                "with replicas, another replica takes over, and it has newer data than any standby; remove 'home'"
+                "a replicated component fails over to another replica, which has newer data than a standby; remove 'home'"
             );
         }
 
@@ -81,7 +83,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "exclusive",
-                "with 'home: standby' an instance may fail over to another node and must never run twice; remove 'exclusive'"
+                "with 'home: standby' an instance may fail over to another node and must never run on two nodes at "
+                    + "once; remove 'exclusive'"
             );
         }
     }
@@ -112,7 +115,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "schedule",
-                "a scheduled component must exit after each run; write 'run: once', or remove run"
+                "a scheduled component must exit after each run; write 'run: once', or remove 'run'"
             );
         }
 
@@ -120,7 +123,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "update",
-                "each run uses the newest version, so there is no rolling update; remove update"
+                "each scheduled run uses the newest version, so there is no rolling update; remove 'update'"
             );
         }
     }
@@ -134,7 +137,7 @@ public static partial class SpecRules
             [
                 new SpecError(
                     "restart.retries",
-                    "a component that runs continuously is always restarted; add 'run: once', or remove retries"
+                    "a component that runs continuously is always restarted; add 'run: once', or remove 'retries'"
                 ),
             ],
             _ => [],

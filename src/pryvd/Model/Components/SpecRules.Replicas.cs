@@ -22,7 +22,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "replicas",
-                $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data; remove home, or raise count for more instances without data"
+                $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data. "
+                    + "Remove 'home', or raise 'count' to run more stateless instances"
             );
         }
 
@@ -36,7 +37,7 @@ public static partial class SpecRules
 
         if (RunOnce.AppliesTo(spec))
         {
-            yield return new SpecError("replicas", "a component that runs once cannot fail over to a replica; remove replicas");
+            yield return new SpecError("replicas", "a component that runs once cannot fail over to a replica; remove 'replicas'");
         }
     }
 }

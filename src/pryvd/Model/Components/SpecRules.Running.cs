@@ -83,7 +83,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 path,
-                $"'{Clip.To(command[0], 64)}' is a path in the artifact, but there is no artifact; add artifact, or give an absolute path"
+                $"'{Clip.To(command[0], 64)}' is a path in the artifact, but there is no artifact; add 'artifact', or "
+                    + "give an absolute path"
             );
         }
 
@@ -93,7 +94,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"{path}[{i}]",
-                    $"an argument has at most {SpecLimits.ArgumentCharacters} characters and no NUL"
+                    $"an argument may have at most {SpecLimits.ArgumentCharacters} characters and must not contain a "
+                        + "NUL character"
                 );
             }
 
@@ -132,7 +134,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"environment.{name}",
-                    $"a value has at most {SpecLimits.ValueCharacters} characters and no NUL"
+                    $"a value may have at most {SpecLimits.ValueCharacters} characters and must not contain a NUL character"
                 );
             }
 
@@ -173,9 +175,11 @@ public static partial class SpecRules
             .FirstOrDefault(name =>
                 !available.Contains(name, StringComparer.Ordinal) && !(hasVars && ClusterVariables.IsName(name))
             );
+        var clusterVariables = hasVars ? ", and var.KEY for variables of the cluster" : "";
         return unknown is null
             ? null
-            : $"${{{Clip.To(unknown, 64)}}} is not defined here; the available variables are {string.Join(", ", available)}{(hasVars ? ", and var.KEY for variables of the cluster" : "")}. For the literal text write $${{...}}";
+            : $"${{{Clip.To(unknown, 64)}}} is not defined here; the available variables are "
+                + $"{string.Join(", ", available)}{clusterVariables}. For the literal text write $${{...}}";
     }
 
     private static IEnumerable<SpecError> Ports(ComponentSpec spec)
@@ -194,7 +198,8 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     path,
-                    $"'{Clip.To(name, 64)}' is not a valid port name; use at most {SpecLimits.PortNameCharacters} letters, digits, - and _, starting with a letter"
+                    $"'{Clip.To(name, 64)}' is not a valid port name; use at most {SpecLimits.PortNameCharacters} "
+                        + "letters, digits, - and _, starting with a letter"
                 );
             }
             else if (!variables.Add(InstanceVariables.PortOf(name)))
@@ -275,7 +280,7 @@ public static partial class SpecRules
 
         if (check.Path.Length > SpecLimits.PathCharacters)
         {
-            yield return new SpecError(path, $"a path or service has at most {SpecLimits.PathCharacters} characters");
+            yield return new SpecError(path, $"a path or service name may have at most {SpecLimits.PathCharacters} characters");
         }
 
         if (check.Kind == CheckKind.Command)

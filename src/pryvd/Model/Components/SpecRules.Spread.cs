@@ -28,18 +28,17 @@ public static partial class SpecRules
 
         if (spec.Schedule is not null || RunOnce.AppliesTo(part))
         {
-            return "the part runs once, and its work would be repeated; remove 'nodes', or add 'restart: always' in a compose "
-                + "file";
+            return "it runs once, so each node would repeat its work. Remove 'nodes', or add 'restart: always' in a compose file";
         }
 
         if (part.Image is null || part.Network is not ("" or PartNetwork.None))
         {
-            return "only a container with a network of its own can run on several nodes; remove 'nodes'";
+            return "only a container with its own network can run on several nodes; remove 'nodes'";
         }
 
         if (spec.Parts.FirstOrDefault(other => other.Network == part.Name) is { } sidecar)
         {
-            return $"{sidecar.Name} shares this part's network, so both must run on the same node; remove 'nodes'";
+            return $"{sidecar.Name} shares this container's network, so both must run on the same node; remove 'nodes'";
         }
 
         if (part.Folders.Values.FirstOrDefault() is { } folder)
@@ -62,8 +61,8 @@ public static partial class SpecRules
             .Select(other => other.Name)
             .ToList();
         var use = sharing.Count == 0 ? "keeps data" : $"shares data with {string.Join(", ", sharing)}";
-        return $"it {use} in '{folder}', which exists on one node; remove 'nodes', "
-            + "or keep these files in a database or on a file server";
+        return $"it {use} in '{folder}', which exists on only one node. Remove 'nodes', or keep these files in a database or "
+            + "on a file server";
     }
 
     private static string? WhyNoCopies(ComponentSpec spec, ComponentSpec part, bool hasVars)
@@ -71,9 +70,11 @@ public static partial class SpecRules
         var derived = SpreadParts.Derive(spec, part);
         if (derived.Routes.FirstOrDefault(route => HostPattern.IsForOneInstance(route.Host)) is { } route)
         {
-            return $"the route {route.Host} can only lead to one instance; remove 'nodes'";
+            return $"the route {route.Host} can point to only one instance; remove 'nodes'";
         }
 
-        return Validate(derived, hasVars) is [var first, ..] ? $"in its copies, {derived.Name}, {first.Message}" : null;
+        return Validate(derived, hasVars) is [var first, ..]
+            ? $"in {derived.Name}, which runs this part on several nodes: {first.Message}"
+            : null;
     }
 }

@@ -12,7 +12,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "unit",
-                $"these are settings of systemd, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove unit"
+                $"the 'unit' settings need systemd, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or "
+                    + "remove unit"
             );
         }
 
@@ -25,7 +26,8 @@ public static partial class SpecRules
                     path,
                     SystemdSettings.KeyFor(name) is { } key
                         ? $"this setting is controlled by the component's key '{key}'; set it there"
-                        : $"'{Clip.To(name, 64)}' is not a unit setting that a component can have.{SpellingSuggestion.Hint(Clip.To(name, 64), SystemdSettings.All)}"
+                        : $"'{Clip.To(name, 64)}' is not a unit setting that a component can "
+                            + $"have.{SpellingSuggestion.Hint(Clip.To(name, 64), SystemdSettings.All)}"
                 );
             }
             else if (values.Count == 0 || values.Count > MaxUnitValues || (values.Count > 1 && !SystemdSettings.IsList(name)))
@@ -39,9 +41,10 @@ public static partial class SpecRules
             }
             else if (SystemdSettings.AllowedValues(name) is { } allowed && !allowed.Contains(values[0]))
             {
+                var hint = values[0] == "oneshot" ? ". For a program that exits when it is done, write 'run: once'" : "";
                 yield return new SpecError(
                     path,
-                    $"'{Clip.To(values[0], 64)}' is not valid here; use one of {string.Join(", ", allowed)}{(values[0] == "oneshot" ? ". For a program that exits when it is done, write 'run: once'" : "")}"
+                    $"'{Clip.To(values[0], 64)}' is not valid here; use one of {string.Join(", ", allowed)}{hint}"
                 );
             }
 

@@ -17,11 +17,13 @@ public static partial class SpecRules
         {
             _ when spec.IsReplicated => "replicas are updated one at a time instead",
             _ when RunOnce.AppliesTo(process) || spec.Schedule is not null =>
-                "the part runs once, so there is nothing to take over",
-            { Driver: Driver.Systemd } => "an instance has only one systemd unit",
+                "the part runs once, so no old process is still running",
+            { Driver: Driver.Systemd } => "two versions cannot run in the same systemd unit",
             _ when sharesNetwork => "the part shares a network with another part",
-            _ when !IsComponentName(standIn) => "the part's name is too long to derive a name for its temporary replacement",
-            _ when spec.Parts.Any(other => other.Name == standIn) => $"its temporary replacement needs the name {standIn}",
+            _ when !IsComponentName(standIn) =>
+                "the part's name is too long: the temporary process that runs during an update needs a longer name",
+            _ when spec.Parts.Any(other => other.Name == standIn) =>
+                $"the temporary process that runs during its update needs the name {standIn}",
             _ => null,
         };
     }
@@ -34,7 +36,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     spec.Parts.Count > 0 ? $"parts.{process.Name}.update_order" : "update_order",
-                    $"{process.Name} cannot be replaced start-first: {obstacle}; remove 'update_order'"
+                    $"{process.Name} cannot use the update order start_first: {obstacle}; remove 'update_order'"
                 );
             }
         }

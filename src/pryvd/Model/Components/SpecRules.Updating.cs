@@ -42,8 +42,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "update.rollback",
-                "data is rolled back from a standby, but this component has none. A component has no standby if it "
-                    + "keeps no data, has replicas, has an instance on each node, or has 'standby: none'"
+                "a data rollback needs a standby, but this component has none. A component has no standby if it keeps "
+                    + "no data, has replicas, has an instance on each node, or has 'standby: none'"
             );
         }
 

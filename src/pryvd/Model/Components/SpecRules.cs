@@ -104,7 +104,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "component",
-                $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit"
+                $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} "
+                    + "letters, digits and ._-, starting with a letter or digit"
             );
         }
 
@@ -184,7 +185,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "limits",
-                $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove limits"
+                $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add "
+                    + "'driver: systemd', or remove 'limits'"
             );
         }
 
@@ -229,15 +231,18 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     $"constraints[{i}]",
-                    $"a constraint has at most {SpecLimits.ConstraintValues} values of at most {TagSet.MaxValue} characters"
+                    $"a constraint may have at most {SpecLimits.ConstraintValues} values of at most {TagSet.MaxValue} "
+                        + "characters"
                 );
             }
 
             if (AllowsTooFewNodes(spec, constraint))
             {
+                var nodes = constraint.Values.Count == 1 ? "node" : "nodes";
                 yield return new SpecError(
                     $"constraints[{i}]",
-                    $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: a port can be used only once per node. Allow more nodes, lower the count, or set the port to auto"
+                    $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {nodes}: a port "
+                        + "can be used only once per node. Allow more nodes, lower the count, or set the port to auto"
                 );
             }
         }
@@ -344,7 +349,8 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "capabilities",
-                $"'{Clip.To(unknown, 64)}' is not a known capability, such as NET_BIND_SERVICE.{SpellingSuggestion.Hint(Clip.To(unknown, 64), Capabilities.All)}"
+                $"'{Clip.To(unknown, 64)}' is not a known capability, such as "
+                    + $"NET_BIND_SERVICE.{SpellingSuggestion.Hint(Clip.To(unknown, 64), Capabilities.All)}"
             );
         }
 
@@ -402,7 +408,7 @@ public static partial class SpecRules
             {
                 yield return new SpecError(
                     path,
-                    "the route is for followers, but the component has none; add replicas, or remove role"
+                    "the route is for follower replicas, but the component has none; add 'replicas', or remove 'role'"
                 );
             }
         }
@@ -464,7 +470,7 @@ public static partial class SpecRules
         }
 
         var known = spec.Ports.Count == 0 ? "it has none" : $"it has {string.Join(", ", spec.Ports.Select(item => item.Name))}";
-        return $"the component has no port '{Clip.To(port, 64)}' ({known}); add it under ports or name another";
+        return $"the component has no port '{Clip.To(port, 64)}' ({known}); add it under 'ports', or name another port";
     }
 
     private static bool IsOutOfRange(long value, long min, long max) => value < min || value > max;

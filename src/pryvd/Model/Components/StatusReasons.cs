@@ -45,10 +45,6 @@ public static class StatusReasons
             StatusReason.Verified => "its version was verified",
             StatusReason.Releasing => Releasing,
             StatusReason.DeletingRemovedUsers => DeletesRemovedUsers,
-            _ => throw new ArgumentOutOfRangeException(
-                nameof(reason),
-                reason,
-                "The text for this reason needs more information."
-            ),
+            _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "This status reason has no fixed text."),
         };
 }

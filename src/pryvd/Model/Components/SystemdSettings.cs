@@ -16,8 +16,11 @@ public static class SystemdSettings
         ExecCondition ExecStartPre ExecStartPost ExecReload ExecStop ExecStopPost
         SupplementaryGroups PassEnvironment UnsetEnvironment CapabilityBoundingSet SecureBits
         RuntimeDirectory StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory
-        RequiresMountsFor ReadWriteDirectories ReadOnlyDirectories InaccessibleDirectories ReadWritePaths ReadOnlyPaths InaccessiblePaths ExecPaths NoExecPaths TemporaryFileSystem BindPaths BindReadOnlyPaths MountImages ExtensionImages ExtensionDirectories
-        SystemCallFilter SystemCallLog SystemCallArchitectures RestrictAddressFamilies RestrictNamespaces RestrictFileSystems RestrictNetworkInterfaces
+        RequiresMountsFor ReadWriteDirectories ReadOnlyDirectories InaccessibleDirectories ReadWritePaths ReadOnlyPaths
+        InaccessiblePaths ExecPaths NoExecPaths TemporaryFileSystem BindPaths BindReadOnlyPaths MountImages ExtensionImages
+        ExtensionDirectories
+        SystemCallFilter SystemCallLog SystemCallArchitectures RestrictAddressFamilies RestrictNamespaces RestrictFileSystems
+        RestrictNetworkInterfaces
         DeviceAllow IPAddressAllow IPAddressDeny SocketBindAllow SocketBindDeny IPIngressFilterPath IPEgressFilterPath BPFProgram
         IODeviceWeight IODeviceLatencyTargetSec IOReadBandwidthMax IOWriteBandwidthMax IOReadIOPSMax IOWriteIOPSMax
         LoadCredential LoadCredentialEncrypted SetCredential SetCredentialEncrypted ImportCredential
@@ -27,20 +30,30 @@ public static class SystemdSettings
     private static readonly HashSet<string> Single = SplitNames(
         """
         Type PIDFile GuessMainPID BusName NotifyAccess FileDescriptorStoreMax FileDescriptorStorePreserve
-        TimeoutStartSec TimeoutAbortSec TimeoutStartFailureMode RuntimeMaxSec RuntimeRandomizedExtraSec WatchdogSec WatchdogSignal RootDirectoryStartOnly PermissionsStartOnly
+        TimeoutStartSec TimeoutAbortSec TimeoutStartFailureMode RuntimeMaxSec RuntimeRandomizedExtraSec WatchdogSec WatchdogSignal
+        RootDirectoryStartOnly PermissionsStartOnly
         KillMode SendSIGHUP SendSIGKILL FinalKillSignal OOMPolicy
         WorkingDirectory Group DynamicUser PAMName UMask KeyringMode OOMScoreAdjust TimerSlackNSec Personality CoredumpFilter IgnoreSIGPIPE MemoryKSM
         Nice CPUSchedulingPolicy CPUSchedulingPriority CPUSchedulingResetOnFork CPUAffinity NUMAPolicy NUMAMask IOSchedulingClass IOSchedulingPriority
-        LimitCPU LimitFSIZE LimitDATA LimitSTACK LimitCORE LimitRSS LimitNOFILE LimitAS LimitNPROC LimitMEMLOCK LimitLOCKS LimitSIGPENDING LimitMSGQUEUE LimitNICE LimitRTPRIO LimitRTTIME
-        RuntimeDirectoryMode RuntimeDirectoryPreserve StateDirectoryMode CacheDirectoryMode LogsDirectoryMode ConfigurationDirectoryMode TimeoutCleanSec
+        LimitCPU LimitFSIZE LimitDATA LimitSTACK LimitCORE LimitRSS LimitNOFILE LimitAS LimitNPROC LimitMEMLOCK LimitLOCKS
+        LimitSIGPENDING LimitMSGQUEUE LimitNICE LimitRTPRIO LimitRTTIME
+        RuntimeDirectoryMode RuntimeDirectoryPreserve StateDirectoryMode CacheDirectoryMode LogsDirectoryMode
+        ConfigurationDirectoryMode TimeoutCleanSec
         RootDirectory RootImage RootImageOptions RootImagePolicy RootHash RootHashSignature RootVerity RootEphemeral MountAPIVFS MountFlags
-        NoNewPrivileges ProtectSystem ProtectHome ProtectHostname ProtectClock ProtectKernelTunables ProtectKernelModules ProtectKernelLogs ProtectControlGroups ProtectProc ProcSubset
-        PrivateTmp PrivateDevices PrivateNetwork PrivateIPC PrivateUsers PrivateMounts PrivatePIDs NetworkNamespacePath IPCNamespacePath BindLogSockets
-        LockPersonality MemoryDenyWriteExecute RestrictRealtime RestrictSUIDSGID RemoveIPC SystemCallErrorNumber SELinuxContext AppArmorProfile SmackProcessLabel
-        Delegate DelegateSubgroup DevicePolicy CPUWeight StartupCPUWeight CPUQuotaPeriodSec AllowedCPUs AllowedMemoryNodes StartupAllowedCPUs StartupAllowedMemoryNodes
-        MemoryMin MemoryLow MemoryHigh MemorySwapMax MemoryZSwapMax MemoryZSwapWriteback StartupMemoryLow StartupMemoryHigh StartupMemoryMax StartupMemorySwapMax
-        IOWeight StartupIOWeight ManagedOOMSwap ManagedOOMMemoryPressure ManagedOOMMemoryPressureLimit ManagedOOMPreference MemoryPressureWatch MemoryPressureThresholdSec
-        StandardOutput StandardError TTYPath TTYReset TTYVHangup TTYRows TTYColumns TTYVTDisallocate UtmpIdentifier UtmpMode LogRateLimitIntervalSec LogRateLimitBurst LogLevelMax SyslogIdentifier SyslogFacility SyslogLevel
+        NoNewPrivileges ProtectSystem ProtectHome ProtectHostname ProtectClock ProtectKernelTunables ProtectKernelModules
+        ProtectKernelLogs ProtectControlGroups ProtectProc ProcSubset
+        PrivateTmp PrivateDevices PrivateNetwork PrivateIPC PrivateUsers PrivateMounts PrivatePIDs NetworkNamespacePath
+        IPCNamespacePath BindLogSockets
+        LockPersonality MemoryDenyWriteExecute RestrictRealtime RestrictSUIDSGID RemoveIPC SystemCallErrorNumber SELinuxContext
+        AppArmorProfile SmackProcessLabel
+        Delegate DelegateSubgroup DevicePolicy CPUWeight StartupCPUWeight CPUQuotaPeriodSec AllowedCPUs AllowedMemoryNodes
+        StartupAllowedCPUs StartupAllowedMemoryNodes
+        MemoryMin MemoryLow MemoryHigh MemorySwapMax MemoryZSwapMax MemoryZSwapWriteback StartupMemoryLow StartupMemoryHigh
+        StartupMemoryMax StartupMemorySwapMax
+        IOWeight StartupIOWeight ManagedOOMSwap ManagedOOMMemoryPressure ManagedOOMMemoryPressureLimit ManagedOOMPreference
+        MemoryPressureWatch MemoryPressureThresholdSec
+        StandardOutput StandardError TTYPath TTYReset TTYVHangup TTYRows TTYColumns TTYVTDisallocate UtmpIdentifier UtmpMode
+        LogRateLimitIntervalSec LogRateLimitBurst LogLevelMax SyslogIdentifier SyslogFacility SyslogLevel
         """
     );
 

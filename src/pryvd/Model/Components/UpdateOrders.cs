@@ -70,14 +70,14 @@ public static class UpdateOrders
         if (!process.StartsFirst)
         {
             return SpecRules.FindStartFirstObstacle(spec, process) is { } obstacle
-                ? $"Its new version cannot start before the old one stops: {obstacle}."
-                : "If two of its processes may run at once, set 'update_order: start_first' for it "
-                    + "(in a compose file: 'deploy: { update_config: { order: start-first } }').";
+                ? $"The new version cannot start before the old one stops: {obstacle}."
+                : "If the old and the new version may run at the same time, set 'update_order: start_first' for it (in a "
+                    + "compose file: 'deploy: { update_config: { order: start-first } }').";
         }
 
         if (!PreviousRun.HaveSameParts(old, spec))
         {
-            return "Its new version cannot start first, because parts are added, removed or reordered.";
+            return "The new version cannot start before the old one stops, because parts are added, removed or reordered.";
         }
 
         var steps = changed.FindAll(part => ReleaseSteps.IsStep(spec, part.Name));
@@ -87,7 +87,9 @@ public static class UpdateOrders
                 (process.After.ContainsKey(part.Name) && !part.StartsFirst)
                 || steps.Exists(step => step.After.ContainsKey(part.Name))
             );
-        return needed is null ? null : $"Its new version cannot start first, because {needed.Name} must be replaced first.";
+        return needed is null
+            ? null
+            : $"The new version cannot start before the old one stops, because {needed.Name} must be replaced first.";
     }
 
     private static IEnumerable<string> HostsOf(ComponentSpec spec, ComponentSpec process) =>

@@ -101,7 +101,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         {
             return new UpdateProgress(
                 UpdatePhase.Waiting,
-                $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
+                $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component "
+                    + $"promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
             );
         }
 
@@ -134,8 +135,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             var hasFailed = lastJob is { State: JobState.Failed or JobState.Cancelled } && lastJob.Changed > component.Changed;
             return isReachable && !hasFailed
                 ? null
-                : $"{assignment.Instance} cannot get its data from before the update. "
-                    + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
+                : $"the data of {assignment.Instance} cannot be rolled back to before the update. Restore a backup with "
+                    + $"'pryvd backup restore {assignment.Instance}', or keep the newer data with {waive}";
         }
 
         // With automatic rollback, no operator is needed: the update is rolled back when its deadline passes.
@@ -144,8 +145,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
         );
         return assignment.SpecVersion == component.Version && !WillRollBack(state.Running, component) && (isLate || isAlone)
-            ? $"{assignment.Instance} is stopped because no other node has copied its data for the update. {waive} starts "
-                + "the instance without a copy"
+            ? $"{assignment.Instance} is stopped because its data has not been copied to another node before the update. "
+                + $"Run {waive} to start the instance without a copy"
             : null;
     }
 

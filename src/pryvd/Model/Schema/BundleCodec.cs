@@ -14,7 +14,7 @@ internal static class BundleCodec
             Codecs.Text("a path relative to the component file"),
             b => b.Source,
             (b, source) => b with { Source = source },
-            "the folder or file, relative to the component file",
+            "the folder or file to send, relative to the component file",
             Field<BundleSpec>.Required
         )
         .Add(

@@ -21,13 +21,13 @@ internal static class CloneCodec
             Codecs.Flag,
             s => s.IsPrimary,
             (s, isPrimary) => s with { IsPrimary = isPrimary },
-            "whether the clone gets the variables of a primary; set if the original has replicas"
+            "whether the clone gets the environment variables of a primary replica; set if the original has replicas"
         )
         .Add(
             "ports",
             new MapCodec<int>(Port, new MapSchema(Port.Schema, "a map of port names to numbers")),
             s => s.Ports,
             (s, ports) => s with { Ports = ports },
-            "the port numbers on which an isolated clone listens in its own network"
+            "the ports on which an isolated clone listens inside its private network"
         );
 }

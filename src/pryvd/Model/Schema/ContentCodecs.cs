@@ -62,7 +62,7 @@ internal static class ContentCodecs
         Codecs.WordList("a list of words").Schema,
         new MapSchema(
             new EitherSchema(new StringSchema("a path in the container"), new ListSchema(Codecs.Word.Schema, "a list of paths")),
-            "names of folders with paths in the container"
+            "a map of folder names to paths in the container"
         )
     );
 

@@ -66,6 +66,9 @@ internal sealed class Field<T>
         var plain = Regex
             .Replace(meaning, @",? ?\[see [^\]]*\]\([^)]*\)|\[([^\]]*)\]\([^)]*\)", "$1")
             .Replace("`", "", StringComparison.Ordinal);
-        return $"{char.ToUpperInvariant(plain[0])}{plain[1..]}{(defaultText is "" or Required ? "" : $" (default {defaultText.Replace("`", "", StringComparison.Ordinal)})")}.";
+        var defaultHint = defaultText is "" or Required
+            ? ""
+            : $" (default {defaultText.Replace("`", "", StringComparison.Ordinal)})";
+        return $"{char.ToUpperInvariant(plain[0])}{plain[1..]}{defaultHint}.";
     }
 }

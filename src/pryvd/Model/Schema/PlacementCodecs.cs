@@ -36,14 +36,13 @@ internal static class PlacementCodecs
             new SchemaKey(
                 "internal",
                 new NumberSchema(1, SpecLimits.MaxPort),
-                "The port number under which NAME.internal is reached in the private network (default: the port in the "
-                    + "container, or on the node)."
+                "The port number at NAME.internal in the private network (default: the port in the container, or on the node)."
             ),
             new SchemaKey(
                 "public",
                 new BooleanSchema(),
-                "Whether the port stays open outside the cluster while the private network is on (default: true only "
-                    + "for a container port that has a fixed number or address on the node)."
+                "Whether the port is reachable from outside the cluster while the private network is on. The default "
+                    + "is true only for a container port with a fixed number or address on the node."
             )
         )
     );

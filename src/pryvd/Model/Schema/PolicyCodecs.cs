@@ -59,7 +59,7 @@ internal static class PolicyCodecs
             l => l.Tasks,
             (l, tasks) => l with { Tasks = tasks },
             "maximum number of processes and threads",
-            "0: the driver's own limit",
+            "0, which uses the driver's default limit",
             always: 1
         );
 
@@ -95,7 +95,7 @@ internal static class PolicyCodecs
             Codecs.Time,
             r => r.LoopWindowMs,
             (r, ms) => r with { LoopWindowMs = ms },
-            "the window in which crashes are counted",
+            "the time window in which crashes are counted",
             stored: "loop_window_ms",
             always: 1
         )
@@ -132,7 +132,7 @@ internal static class PolicyCodecs
             Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
             s => s.GraceMs,
             (s, ms) => s with { GraceMs = ms },
-            "the instance is killed after this time",
+            "time after which the instance is killed",
             stored: "grace_ms",
             always: 1
         );
@@ -200,7 +200,7 @@ internal static class PolicyCodecs
             Codecs.Time,
             p => p.TimeoutMs,
             (p, ms) => p with { TimeoutMs = ms },
-            "the command is killed after this time",
+            "timeout after which the command is killed",
             stored: "timeout_ms",
             always: 1
         );
@@ -223,7 +223,7 @@ internal static class PolicyCodecs
             Codecs.Time,
             h => h.TimeoutMs,
             (h, ms) => h with { TimeoutMs = ms },
-            "the hook is killed after this time and counts as failed",
+            "timeout after which the hook is killed and counts as failed",
             stored: "timeout_ms",
             always: 2
         )
@@ -271,7 +271,8 @@ internal static class PolicyCodecs
             Codecs.Rollback,
             u => u.RollbackScope,
             (u, scope) => u with { Rollback = scope != RollbackScope.Nothing, RollsBackData = scope == RollbackScope.Data },
-            "whether a failed update is rolled back automatically; `data` also restores the data from before the update, which needs a [standby](data.md#standbys)",
+            "whether a failed update is rolled back automatically; `data` also restores the data from before the "
+                + "update, which needs a [standby](data.md#standbys)",
             always: 2
         )
         .Add(

@@ -258,7 +258,8 @@ internal static class SpecFields
                 PlacementCodecs.Ports,
                 s => s.Ports,
                 (s, ports) => s with { Ports = ports },
-                "port names, each with a number or `auto` to let the cluster assign a number, or with `{ node, internal, public }` for the [private network](network.md#ports)",
+                "port names, each with a number or `auto` to let the cluster assign a number, or with `{ node, "
+                    + "internal, public }` for the [private network](network.md#ports)",
                 always: 1,
                 scope: KeyScope.Component
             )
@@ -275,7 +276,9 @@ internal static class SpecFields
                 new KeywordSchema(["always", Once, EachBoot]),
                 WithRun,
                 (s, _) => WriteRun(s),
-                "`always` restarts an instance whenever it exits. With `once` an instance that exits with code 0 is `done`. With `each_boot` it runs again after each boot of its machine, [see below](#components-that-run-once)",
+                "`always` restarts an instance whenever it exits. With `once` an instance that exits with code 0 is "
+                    + "`done`. With `each_boot` it runs again after each boot of its machine, [see "
+                    + "below](#components-that-run-once)",
                 "`always`"
             )
             .AddStored(
@@ -301,7 +304,7 @@ internal static class SpecFields
                 s => s.Limits,
                 (s, limits) => s with { Limits = limits },
                 "resource limits for one instance: `cpu`, `memory` and `tasks`. Needs `driver: systemd` or an `image`",
-                "the driver's own limits",
+                "the driver's default limits",
                 since: 1
             )
             .Add(
@@ -320,8 +323,8 @@ internal static class SpecFields
                 new StringListCodec(new ListSchema(Codecs.Word.Schema, "a list of failure domains")),
                 s => s.Spread,
                 (s, spread) => s with { Spread = spread },
-                "failure domains over which instances are spread, the widest first: `datacenter`, `group` or the key "
-                    + "of a tag. Within a domain, instances are always spread over nodes",
+                "failure domains to spread instances across, widest first: `datacenter`, `group` or a tag key. Within "
+                    + "a domain, instances are always spread over nodes",
                 always: 1,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -342,9 +345,9 @@ internal static class SpecFields
                 Codecs.Flag,
                 s => s.Exclusive,
                 (s, exclusive) => s with { Exclusive = exclusive },
-                "never run an instance twice, even briefly. With `home: anywhere` or `standby` the instance needs a "
-                    + "lease, and is stopped on its old node before it starts elsewhere. Use `false` for a service that "
-                    + "keeps no data, such as a web server. Such a service keeps running without a leader",
+                "never run an instance on two nodes at once, even briefly. With `home: anywhere` or `standby` the "
+                    + "instance needs a lease, and is stopped on its old node before it starts elsewhere. Use `false` for a "
+                    + "service that keeps no data, such as a web server. Such a service keeps running without a leader",
                 always: 1,
                 scope: KeyScope.Component
             )
@@ -366,7 +369,9 @@ internal static class SpecFields
                 PolicyCodecs.Stop,
                 s => s.Stop,
                 (s, stop) => s with { Stop = stop },
-                "`signal` (SIGTERM, or the image's stop signal) is sent to all processes of the instance, or to the main process of a container. Processes that still run after `grace` (10s) are killed. No process is killed earlier, even if a start script such as `npm start` exits first",
+                "`signal` (SIGTERM, or the image's stop signal) is sent to all processes of the instance, or to the "
+                    + "main process of a container. Processes that still run after `grace` (10s) are killed. No process is "
+                    + "killed earlier, even if a start script such as `npm start` exits first",
                 AsStated,
                 always: 1,
                 isHotReloadable: true
@@ -487,7 +492,8 @@ internal static class SpecFields
                 (s, _) => s,
                 (s, _) =>
                     YamlNodes.Map(s.Parts.Select(part => (part.Name, (YamlNode?)SpecYamlWriter.PartToYaml(s, part)))).OrNull(),
-                "the programs that make up an instance, if there are several, [see below](#parts). They run on one node and are moved, backed up and updated together",
+                "the programs that make up an instance, if there are several, [see below](#parts). They run on one "
+                    + "node and are moved, backed up and updated together",
                 scope: KeyScope.Component
             )
             .AddStored(
@@ -506,7 +512,7 @@ internal static class SpecFields
                 s => s.After,
                 (s, after) => s with { After = after },
                 "the stage that other parts must reach before this one starts: `running`, `healthy`, or `done` with `run: once`. Parts stop in reverse order",
-                "all start at once",
+                "all parts start at once",
                 since: 3,
                 scope: KeyScope.Part
             )
@@ -548,7 +554,9 @@ internal static class SpecFields
                         Known = new ValuesByRelease(
                             "",
                             "",
-                            "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid labels",
+                            "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls "
+                                + "devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid "
+                                + "labels",
                             ContainerSettingsOfFourth
                         ),
                     },
@@ -634,14 +642,15 @@ internal static class SpecFields
                 Codecs.Word,
                 s => s.Address,
                 (s, address) => s with { Address = address },
-                "for a container: its address in the network of the instance, with the prefix length, such as `172.20.0.5/24`. All addresses must be in the same network",
+                "for a container: its address in the network of the instance, with the prefix length, such as "
+                    + "`172.20.0.5/24`. All addresses must be in the same network",
                 "assigned automatically, and stable",
                 scope: KeyScope.Part,
                 since: 4
             )
             .Add(
                 "stays_in",
-                Codecs.Text("datacenter, group or the key of a tag"),
+                Codecs.Text("datacenter, group or a tag key"),
                 s => s.StaysIn,
                 (s, key) => s with { StaysIn = key },
                 "restricts an instance and its data to one `datacenter`, one `group` or one value of a tag key, [see data.md](data.md#data-residency)",

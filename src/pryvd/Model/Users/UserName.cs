@@ -61,7 +61,8 @@ public sealed record UserName(string Text, string Key)
         {
             if (!NameNormalizer.IsAllowed(rune) && !(rune.IsAscii && Punctuation.Contains((char)rune.Value)))
             {
-                return $"'{shown}' is not a valid user name: it may contain letters and digits of any language and {Punctuation}, but not '{rune}' (U+{rune.Value:X4})";
+                return $"'{shown}' is not a valid user name: it may contain letters and digits of any language and "
+                    + $"{Punctuation}, but not '{rune}' (U+{rune.Value:X4})";
             }
         }
 

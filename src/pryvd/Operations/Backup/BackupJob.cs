@@ -206,8 +206,8 @@ public static class BackupJob
             && state.Nodes.Find(home) is { } homeNode
             && DataResidency.TagOf(homeNode, key) is var homeTag
             && homeTag != DataResidency.TagOf(node, key)
-            ? $"the instance's data must stay in its {key} ('stays_in' of {component}), but the backup repository is on "
-                + $"{repositoryNode}, which is in a different one"
+            ? $"the instance's data must stay in its {key}, because {component} sets 'stays_in'. The backup repository is "
+                + $"on {repositoryNode}, which is in a different location"
             : null;
     }
 
@@ -229,7 +229,7 @@ public static class BackupJob
     /// </summary>
     private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
         !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal)
-            ? new StepResult(StepOutcome.Fail, "the cluster has entered a new epoch since the job started")
+            ? new StepResult(StepOutcome.Fail, "the cluster was recovered or restored after the job started")
             : input.ResultOf(work) switch
             {
                 { State: WorkState.Done } result => Next(

@@ -52,7 +52,8 @@ internal static class BackupRequest
             yield return state.Running.Assignments.ServingOf(user.Instance) is { } assignment
             && !assignment.Spec.Hooks.ContainsKey(HookNames.Export)
                 ? throw Errors.Conflict(
-                    $"Individual users of {component} cannot be backed up: the component has no '{HookNames.Export}' hook. 'pryvd backup create {user.Instance}' backs up the whole instance."
+                    $"Individual users of {component} cannot be backed up: the component has no '{HookNames.Export}' "
+                        + $"hook. 'pryvd backup create {user.Instance}' backs up the whole instance."
                 )
                 : UserEvent.SubjectOf(component, user.Key);
         }

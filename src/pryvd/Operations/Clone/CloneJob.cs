@@ -157,7 +157,7 @@ public static class CloneJob
 
             return input.Waited > PlacementTimeout
                 ? StepResult.RollBack(
-                    $"no node can take {unplaced[0]}. The clone needs the same resources, constraints and 'stays_in' as "
+                    $"no node can run {unplaced[0]}. The clone needs the same resources, constraints and 'stays_in' as "
                         + $"{job.Get(Job.CloneOf)}. Without isolation it also needs the same fixed ports"
                 )
                 : StepResult.Wait($"choosing nodes for {clone.Name}");
@@ -220,7 +220,7 @@ public static class CloneJob
             }
 
             var work = RestoreJob.WorkOf(assignment, RestoreJob.Restored);
-            return Await(job, input, work, $"installing the data of {assignment.Instance}", (next, notice) =>
+            return Await(job, input, work, $"activating the copied data of {assignment.Instance}", (next, notice) =>
                 StepResult.Done() with
                 {
                     Job = next.With(Filled, job.Get(Filled) + 1).With(Notice, notice.Length > 0 ? notice : job.Get(Notice)),

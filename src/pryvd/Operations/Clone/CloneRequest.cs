@@ -71,8 +71,8 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         if (Current.KeepsData && (Current.Parts.Count > 0) != (Next.Parts.Count > 0))
         {
             throw Errors.Conflict(
-                $"The new version of {Current.Name} would not find its data, because a component that consists of "
-                    + "several parts uses a different folder layout."
+                $"The new version of {Current.Name} would not find its data, because adding or removing 'parts' changes "
+                    + "the layout of the data folder."
             );
         }
 
@@ -80,7 +80,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         return SpecJson.Write(next).Length <= MaxSpecCharacters
             ? RehearsalJob.Create(clone, next, Request.Keep)
             : throw Errors.Invalid(
-                $"A rehearsal supports a component file of at most {MaxSpecCharacters >> 10} KiB, including templates."
+                $"--rehearse supports a component file of at most {MaxSpecCharacters >> 10} KiB, including templates."
             );
     }
 

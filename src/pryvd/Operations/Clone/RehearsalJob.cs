@@ -123,7 +123,7 @@ public static class RehearsalJob
     /// </summary>
     private static StepResult CollectOutput(Job job, StepInput input)
     {
-        var waiting = StepResult.Wait("collecting the last output");
+        var waiting = StepResult.Wait("collecting the clone's last output");
         if (job.Work is { } work)
         {
             var hasEnded = input.ResultOf(work) is { State: not WorkState.Running } || input.Waited > OutputTimeout;

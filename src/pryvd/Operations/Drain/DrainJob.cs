@@ -95,9 +95,10 @@ public static class DrainJob
             return StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' returns it to service");
         }
 
+        var have = leaving.Count == 1 ? "has" : "have";
         return PreviousNodeState.Desired(node) == NodeState.Draining
             ? StepResult.Wait(
-                $"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait"
+                $"waiting until {JobMessages.Names(leaving)} {have} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait"
             )
             : new StepResult(
                 StepOutcome.Fail,
@@ -130,8 +131,8 @@ public static class DrainJob
     {
         if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose own node is unavailable; waiting "
-                + $"until that node is back or 'pryvd component failover {assignment.Instance}' has run";
+            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose own node is unavailable. Waiting "
+                + $"until that node is back, or until you run 'pryvd component failover {assignment.Instance}'";
         }
 
         return $"waiting until another node has a complete standby of {assignment.Instance}; 'pryvd component show "

@@ -65,7 +65,8 @@ public static class JobRules
             return ChangeIfDifferent(
                 job,
                 StepResult.Wait(
-                    $"this leader's version of pryvd does not know step {job.Step} of a {job.Kind} job; waiting for a leader with a newer version"
+                    $"the leader's version of pryvd does not support step {job.Step} of a {job.Kind} job; waiting for a "
+                        + "leader with a newer version"
                 )
             );
         }

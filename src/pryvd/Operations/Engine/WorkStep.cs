@@ -43,9 +43,10 @@ internal static class WorkStep
 
         if (input.Waited > timeout)
         {
+            var nodeState = input.IsResponsive(work.Node) ? "" : $", and {name} does not answer";
             return new StepResult(
                 StepOutcome.Halt,
-                $"{description} on {name} did not finish within {timeout.TotalMinutes:0} minutes{(input.IsResponsive(work.Node) ? "" : $", and {name} does not answer")}"
+                $"{description} on {name} did not finish within {timeout.TotalMinutes:0} minutes{nodeState}"
             );
         }
 

@@ -62,7 +62,8 @@ internal static class FreezeSteps
             { Outcome: StepOutcome.Halt } failed => done with
             {
                 Message =
-                    $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. To fix this, run 'pryvd component restart {assignment.Instance}'",
+                    $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. To fix this, run "
+                    + $"'pryvd component restart {assignment.Instance}'",
             },
             { Outcome: StepOutcome.Done } => done,
             var wait => wait with { Message = job.Message },

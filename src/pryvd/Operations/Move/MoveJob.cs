@@ -164,7 +164,8 @@ public static class MoveJob
                 StepOutcome.Wait
                     when input.Waited > UnresponsiveTimeout
                         && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node)) => StepResult.RollBack(
-                    $"one of the nodes {job.Get(From)} and {job.Get(To)} has not answered for {UnresponsiveTimeout.TotalMinutes:0} minutes"
+                    $"node {job.Get(From)} or node {job.Get(To)} has not answered for "
+                        + $"{UnresponsiveTimeout.TotalMinutes:0} minutes"
                 ),
                 _ => result,
             };
@@ -210,7 +211,7 @@ public static class MoveJob
             return input.ResultOf(work) switch
             {
                 { State: WorkState.Done } when assignment.Changed.Value > work.AssignedAt => StepResult.Wait(
-                    "the instance changed in the meantime, so its data is compared with the copy again"
+                    "the instance changed during the move, so the copy of its data is verified again"
                 ) with
                 {
                     Job = job with { Work = null },
@@ -225,7 +226,7 @@ public static class MoveJob
         });
 
     private static StepResult RollBackUnresponsive(Job job) =>
-        StepResult.RollBack($"one of the nodes {job.Get(From)} and {job.Get(To)} does not answer");
+        StepResult.RollBack($"node {job.Get(From)} or node {job.Get(To)} does not answer");
 
     private static JobDecision Stop(Job job, StepInput input, Assignment assignment, Node target) =>
         input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves the instance to node {target.Name}");
@@ -268,14 +269,15 @@ public static class MoveJob
         {
             return new StepResult(
                 StepOutcome.End,
-                $"{instance} was moved to {job.Get(To)}, but its assignment has changed since"
+                $"{instance} was moved to {job.Get(To)}, but has been reassigned or changed since"
             );
         }
 
         if (input.IsRemoved(assignment.Node))
         {
+            var advice = LostHome.PreviousCopyAdvice(input.State, assignment);
             return Fail(
-                $"{instance} had just been moved to {job.Get(To)}, which was removed from the cluster. {LostHome.PreviousCopyAdvice(input.State, assignment)}".TrimEnd()
+                $"{instance} was moved to node {job.Get(To)}, which was then removed from the cluster. {advice}".TrimEnd()
             );
         }
 
@@ -291,7 +293,7 @@ public static class MoveJob
         var status = input.State.Running.StatusOf(assignment);
         if (!assignment.Wanted)
         {
-            return StepResult.Done($"{instance} is on {job.Get(To)} and is stopped, as it was before{oldDataText}");
+            return StepResult.Done($"{instance} was moved to {job.Get(To)} and is still stopped{oldDataText}");
         }
 
         if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
@@ -318,7 +320,7 @@ public static class MoveJob
                 && (component.Deleting || !component.Spec.Has(assignment.Instance))
         )
         {
-            return StepResult.RollBack($"{InstanceOf(job)} is no longer part of its component");
+            return StepResult.RollBack($"{InstanceOf(job)} was removed from its component");
         }
 
         if (SourceOf(input.State, job)?.Id != assignment.Node)

@@ -27,7 +27,9 @@ internal static class MoveRequest
         RequestParser.ParseInstance(request.Instance);
         if (request.Limit < 0 || request.KeepMs is < 0 or > MaxRetentionMs)
         {
-            throw Errors.Invalid("The limit must be a number of bytes per second, and old data can be kept for 0 to 366 days.");
+            throw Errors.Invalid(
+                "The rate limit must be a number of bytes per second, and the time to keep the old data must be 0 to 366 days."
+            );
         }
 
         return $"{request.Instance} to {(request.To.Length > 0 ? request.To : "another node")}{(request.MayLeave ? ", ignoring 'stays_in'" : "")}";

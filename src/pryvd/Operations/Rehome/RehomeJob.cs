@@ -74,11 +74,15 @@ public static class RehomeJob
             return StepResult.Wait($"waiting until {instance} is known to have stopped on its previous node");
         }
 
-        return StepResult.Done($"{instance} is on {to.Name}, still without its data") with
+        return StepResult.Done($"{instance} is assigned to {to.Name}, but its data is not restored yet") with
         {
             Instances =
             [
-                input.Decide(assignment, JobDecision.Move, $"moved here without its data by job {job.Id}") with
+                input.Decide(
+                    assignment,
+                    JobDecision.Move,
+                    $"job {job.Id} assigned the instance to this node without its data"
+                ) with
                 {
                     Node = to.Id,
                     Ports = destination.Ports,

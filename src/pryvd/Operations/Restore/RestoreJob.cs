@@ -214,7 +214,7 @@ public static class RestoreJob
                 return StepResult.Wait(
                     mode == Restored
                         ? $"replacing the data with {NameOf(job)}"
-                        : $"putting the previous data back: {job.Get(Failure)}"
+                        : $"restoring the previous data: {job.Get(Failure)}"
                 ) with
                 {
                     Job = job with { Work = WorkOf(assignment, mode) },
@@ -247,7 +247,7 @@ public static class RestoreJob
                 },
                 ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(
                     StepOutcome.Halt,
-                    $"the previous data of {assignment.Instance} could not be put back: {failed.Detail}"
+                    $"the previous data of {assignment.Instance} could not be restored: {failed.Detail}"
                 ) with
                 {
                     Job = done,
@@ -290,9 +290,10 @@ public static class RestoreJob
 
     private static StepResult Start(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
+            var notice = job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "";
             var (status, oldDataText) = (
                 input.State.Running.StatusOf(assignment),
-                $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{(job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "")}"
+                $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{notice}"
             );
             if (input.State.Running.Components[assignment.Instance.Component].Stopped)
             {
@@ -300,7 +301,7 @@ public static class RestoreJob
                 {
                     Job = job.With(
                         Result,
-                        $"{assignment.Instance} has the data of {NameOf(job)} and is stopped, as before; {oldDataText}"
+                        $"{assignment.Instance} was restored from {NameOf(job)} and is still stopped; {oldDataText}"
                     ),
                 };
             }
@@ -314,7 +315,8 @@ public static class RestoreJob
             )
             {
                 var result =
-                    $"{assignment.Instance} has the data of {NameOf(job)} and starts when its update or rollback allows it; {oldDataText}";
+                    $"{assignment.Instance} was restored from {NameOf(job)} and starts when its update or rollback "
+                    + $"allows it; {oldDataText}";
                 return StepResult.Done() with { Job = job.With(Result, result) };
             }
 
@@ -441,7 +443,7 @@ public static class RestoreJob
 
         var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartTimeout);
         return result.Outcome == StepOutcome.Done
-            ? StepResult.Wait($"{copy.Instance} copies all data from its primary again") with
+            ? StepResult.Wait($"{copy.Instance} is copying all data from its primary again") with
             {
                 Job = next,
             }
@@ -477,7 +479,8 @@ public static class RestoreJob
         return input.IsRemoved(assignment.Node)
             ? new StepResult(
                 StepOutcome.Fail,
-                $"node {NodeOf(input, assignment)}, which hosted {instance}, was removed from the cluster; run 'pryvd backup restore {instance.First}' to restore on another node"
+                $"node {NodeOf(input, assignment)}, which hosted {instance}, was removed from the cluster. Run 'pryvd "
+                    + $"backup restore {instance.First}' to restore on another node"
             )
             : step(assignment);
     }

@@ -14,7 +14,7 @@ internal static class ClusterHealth
             !input.IsResponsive(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any())
         );
         return unresponsive is not null
-            ? $"waiting for an answer from {unresponsive.Name}, which {(unresponsive.Member.IsNone ? "has instances" : "is a Raft member")}{((unresponsive.Condition?.Text ?? DiskCopies.Advice(unresponsive)) is { } advice ? $". {advice}" : $"; if it is permanently lost: 'pryvd node decommission {unresponsive.Name}'")}"
+            ? DescribeWaitFor(unresponsive)
             : state
                 .Running.Components.Values.Where(component =>
                     component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)
@@ -61,6 +61,17 @@ internal static class ClusterHealth
 
         return input.State.Running.IsHealthyAndCurrent(assignment) || RunOnce.HasFailedPermanently(assignment, status)
             ? null
-            : $"waiting until {assignment.Instance} is healthy; it is {(status?.State ?? InstanceState.Pending).Word()}, and 'pryvd component explain {assignment.Instance}' shows why";
+            : $"waiting until {assignment.Instance} is healthy; it is "
+                + $"{(status?.State ?? InstanceState.Pending).Word()}, and 'pryvd component explain {assignment.Instance}' "
+                + "shows why";
+    }
+
+    private static string DescribeWaitFor(Node unresponsive)
+    {
+        var role = unresponsive.Member.IsNone ? "has instances" : "is a Raft member";
+        var waiting = $"waiting for an answer from {unresponsive.Name}, which {role}";
+        return (unresponsive.Condition?.Text ?? DiskCopies.Advice(unresponsive)) is { } advice
+            ? $"{waiting}. {advice}"
+            : $"{waiting}; if it is permanently lost: 'pryvd node decommission {unresponsive.Name}'";
     }
 }

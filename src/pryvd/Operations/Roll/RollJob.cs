@@ -97,7 +97,7 @@ public static class RollJob
         {
             return new StepResult(
                 StepOutcome.HandOver,
-                $"{node.Name} is the leader, so another node takes over leadership first"
+                $"{node.Name} is the leader, so leadership is first transferred to another node"
             );
         }
 

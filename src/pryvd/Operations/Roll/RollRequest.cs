@@ -30,7 +30,8 @@ internal static class RollRequest
         if (request.Run.Length > MaxCommandLength || request.Run.Contains('\0', StringComparison.Ordinal))
         {
             throw Errors.Invalid(
-                $"The command has {request.Run.Length} characters; at most {MaxCommandLength} are allowed, and no NUL character. Put a longer command into a script on the nodes."
+                $"The command has {request.Run.Length} characters; at most {MaxCommandLength} are allowed, and no NUL "
+                    + "character. Put a longer command into a script on the nodes."
             );
         }
 

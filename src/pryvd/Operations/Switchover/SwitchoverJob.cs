@@ -157,9 +157,14 @@ public static class SwitchoverJob
 
         if (!CanTakeOver(successor, input) || !input.IsResponsive(primary.Node))
         {
-            return StepResult.RollBack(
-                $"{(input.IsResponsive(primary.Node) ? $"{successor.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false } ? "" : "; --accept-loss discards the writes that exist only on the primary")}"
-            );
+            var cause = input.IsResponsive(primary.Node)
+                ? $"{successor.Instance} is not healthy"
+                : $"the node of {primary.Instance} does not answer";
+            var hint =
+                input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false }
+                    ? ""
+                    : "; --accept-loss discards the writes that exist only on the primary";
+            return StepResult.RollBack($"{cause}, so {primary.Instance} stays the primary{hint}");
         }
 
         if (primary.Wanted)
@@ -198,11 +203,12 @@ public static class SwitchoverJob
                     return StepResult.Wait($"{successor.Instance} is catching up with the last writes of {primary.Instance}");
                 }
 
+                var cause = successorPosition is { } reached
+                    ? $"is at position {Text(reached)} of {Text(last)} and is not catching up"
+                    : $"cannot take over: its '{HookNames.Position}' hook fails";
                 return job.Get(AcceptLoss)
                     ? Promote(job, input, primary, successor)
-                    : StepResult.RollBack(
-                        $"{successor.Instance} {(successorPosition is { } reached ? $"is at position {Text(reached)} of {Text(last)} and is not catching up" : $"cannot take over: its '{HookNames.Position}' hook fails")}, so {primary.Instance} stays the primary"
-                    );
+                    : StepResult.RollBack($"{successor.Instance} {cause}, so {primary.Instance} stays the primary");
             }
         }
 
@@ -239,7 +245,9 @@ public static class SwitchoverJob
 
         return input.IsRemoved(successor.Node) || input.Waited > StartTimeout
             ? Fail(
-                $"{successor.Instance} is the primary, but not healthy: {Sentence.WithPeriod(input.State.Running.StatusOf(successor)?.Detail ?? "")} 'pryvd component explain {successor.Instance}' shows more"
+                $"{successor.Instance} is the primary, but not healthy: "
+                    + $"{Sentence.WithPeriod(input.State.Running.StatusOf(successor)?.Detail ?? "")} 'pryvd component explain "
+                    + $"{successor.Instance}' shows more"
             )
             : StepResult.Wait(job.Message);
     }

@@ -247,7 +247,7 @@ public static class UserEraseJob
                 Action = JobWork.UserRemains,
                 Command = string.Join(' ', job.Get(InstanceIds)),
             },
-            "the cleanup of copies",
+            "the cleanup of data copies",
             TimeSpan.MaxValue
         );
         if (result.Outcome == StepOutcome.Done)
@@ -296,7 +296,7 @@ public static class UserEraseJob
 
         var remainingText =
             job.Get(Remains).Length == 0
-                ? "only the name is left"
+                ? "only the user's name remains"
                 : "data that remains in full copies of instances is listed with its expiry time";
         var ended = WithName(job with { Work = null }, input);
         return job.Get(Error).Length > 0
@@ -310,16 +310,16 @@ public static class UserEraseJob
         var backups = BackupSettings.From(input.State.Vars);
         var eventsEndMs = input.NowMs + (long)TimeSpan.FromHours(input.State.Settings.EventsMaxAgeHours).TotalMilliseconds;
         var rememberedUntilMs = RetentionSpan.MaxRetention(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
-        job = AddRemaining(job, eventsEndMs, "the name in events");
+        job = AddRemaining(job, eventsEndMs, "the user's name in events");
         job = AddRemaining(
             job,
             0,
-            $"the user's name in job records, including this job, until more than {Limits.Jobs} later jobs have ended"
+            $"the user's name in job records, including this job, until more than {Limits.Jobs} newer jobs have finished"
         );
         job = AddRemaining(
             job,
             rememberedUntilMs,
-            "the user's name in the list of removed users; the list is needed to delete the user's data from restored copies"
+            "the user's name in the list of removed users, which is needed to delete the user's data from restored copies"
         );
         job = AddRemaining(job, 0, "the user's name in the logs of the nodes and in the audit log, until they are rotated");
         return backups.To.Length == 0

@@ -38,14 +38,16 @@ internal static class UserEraseRequest
         if (instances.Count == 0)
         {
             throw Errors.NotFound(
-                $"There is no user {name.Text} in {component}, and none ever existed. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups."
+                $"There is no user {name.Text} in {component}, and none ever existed. Nothing was deleted. To delete "
+                    + $"old backups, run 'pryvd backup forget --user {name.Text}'."
             );
         }
 
         return
             state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
             ? throw Errors.Conflict(
-                $"{component} has no '{HookNames.Delete}' hook, so the cluster cannot delete a single user's data. Delete the data in the component yourself, and then run 'pryvd user remove {name.Text}'."
+                $"{component} has no '{HookNames.Delete}' hook, so the cluster cannot delete a single user's data. "
+                    + $"Delete the data in the component yourself, and then run 'pryvd user remove {name.Text}'."
             )
             : UserEraseJob.Create(state, component, name, instances);
     }

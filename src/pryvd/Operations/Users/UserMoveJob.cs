@@ -123,8 +123,8 @@ public static class UserMoveJob
                     },
                 { Outcome: StepOutcome.Done, Job: { } next }
                     when next.Get(Cursor).Length == 0 && input.Waited > job.Get(Frozen) => StepResult.RollBack(
-                    $"copying {job.Get(UserText)}'s data takes {Seconds(input.Waited)}, which exceeds the time for "
-                        + $"which the writes of {job.Get(UserText)} may be frozen; {RaiseLimitHint}"
+                    $"copying {job.Get(UserText)}'s data takes {Seconds(input.Waited)}, but the writes of "
+                        + $"{job.Get(UserText)} may not be frozen that long; {RaiseLimitHint}"
                 ),
                 { Outcome: StepOutcome.Done, Job: { } next } result => result with
                 {
@@ -167,7 +167,8 @@ public static class UserMoveJob
                     ],
                 },
                 StepOutcome.Wait when input.Waited > job.Get(Frozen) => StepResult.RollBack(
-                    $"the final copy took longer than {JobMessages.Time(job.Get(Frozen))}, during which {job.Get(UserText)} could not write; {RaiseLimitHint}"
+                    $"the final copy exceeded the limit of {JobMessages.Time(job.Get(Frozen))} for blocking the writes "
+                        + $"of {job.Get(UserText)}; {RaiseLimitHint}"
                 ),
                 StepOutcome.Wait => result with
                 {
@@ -267,7 +268,8 @@ public static class UserMoveJob
             input.StandbyOf(target) is { IsComplete: true, Error: "" } standby && standby.SnapshotTimeMs < arrivedMs;
         return isStandbyBehind && IsDue(job, input)
             ? StepResult.Wait(
-                $"{job.Get(UserText)} lives in {job.Get(To)}; {job.Get(From)} keeps its copy until the standby of {job.Get(To)} has the data"
+                $"{job.Get(UserText)} is now stored in {job.Get(To)}; {job.Get(From)} keeps its copy until the standby "
+                    + $"of {job.Get(To)} has the data"
             )
             : null;
     }
@@ -281,15 +283,16 @@ public static class UserMoveJob
         {
             return new StepResult(
                 StepOutcome.Fail,
-                $"{job.Get(To)} lost its node after {job.Get(UserText)} had moved to it; {job.Get(From)} keeps its old "
-                    + "copy, which will not be deleted"
+                $"the node of {job.Get(To)} was lost after {job.Get(UserText)} moved there. {job.Get(From)} keeps its "
+                    + "old copy of the user's data, which will not be deleted"
             );
         }
 
         return (IsDue(job, input) && Serving(input, Instance(job, To)) is not null) || IsCopyObsolete(job, input)
             ? StepResult.Done(job.Message)
             : StepResult.Wait(
-                $"{job.Get(UserText)} lives in {job.Get(To)}; {job.Get(From)} keeps its copy for {JobMessages.Time(job.Get(Keep))}"
+                $"{job.Get(UserText)} is now stored in {job.Get(To)}; {job.Get(From)} keeps its copy for "
+                    + $"{JobMessages.Time(job.Get(Keep))}"
             );
     }
 
@@ -358,7 +361,7 @@ public static class UserMoveJob
             : null;
 
     private static InstanceId Instance(Job job, JobField<InstanceId?> side) =>
-        job.Get(side) ?? throw new FormatException($"job {job.Id} names no instance as {side.Key}");
+        job.Get(side) ?? throw new FormatException($"job {job.Id} does not specify an instance in its field {side.Key}");
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 

@@ -30,15 +30,17 @@ internal static class UserMoveRequest
 
         if (target.Component != user.Component)
         {
-            throw Errors.Invalid($"{user.Name} lives in {user.Instance}, and {target} is not an instance of {user.Component}.");
+            throw Errors.Invalid(
+                $"{user.Name} is stored in {user.Instance}, and {target} is not an instance of {user.Component}."
+            );
         }
 
         if (!request.MayLeave && !DataResidency.Allows(state, user.Instance, target))
         {
             throw Errors.Conflict(
-                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)} ('stays_in' of "
-                    + $"{user.Component}), and {target} is in a different one. 'pryvd user move --may-leave' overrides this "
-                    + "restriction."
+                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)}, because "
+                    + $"{user.Component} sets 'stays_in'. {target} is in a different location. 'pryvd user move --may-leave' "
+                    + "overrides this restriction."
             );
         }
 

@@ -62,7 +62,9 @@ internal static class UserRequests
         if (request.Place.Length > 0 && DataResidency.KeyOf(state, component).Length == 0)
         {
             throw Errors.Conflict(
-                $"The data of {component} is not restricted to a location: its file has no 'stays_in'. No users were added. Add 'stays_in: datacenter' to the file, or choose the users' initial location with --tag datacenter={Clip.To(request.Place, Names.MaxName)}."
+                $"The data of {component} is not restricted to a location: its file has no 'stays_in'. No users were "
+                    + "added. Add 'stays_in: datacenter' to the file, or choose the users' initial location with --tag "
+                    + $"datacenter={Clip.To(request.Place, Names.MaxName)}."
             );
         }
 
@@ -147,10 +149,10 @@ internal static class UserRequests
             )
             {
                 throw Errors.Conflict(
-                    $"{group.Key} is not running, and may still have data of the removed user {due.Name}. The instance "
-                        + "deletes all data under that name at its next start, so no users were added. If you need that "
-                        + $"data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. Then start "
-                        + $"{group.Key}, and add {due.Name} when it is healthy."
+                    $"No users were added, because {group.Key} is not running and may still have data of the removed "
+                        + $"user {due.Name}. At its next start, the instance deletes all data under that user name. If you "
+                        + $"need that data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. "
+                        + $"Then start {group.Key}, and add {due.Name} when it is healthy."
                 );
             }
         }

@@ -85,7 +85,8 @@ public static class UserRestoreJob
 
         var done = result.Job!.With(
             Result,
-            $"{job.Get(UserText)} has the data of backup {job.Get(Copy)[..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}"
+            $"{job.Get(UserText)} was restored from backup {job.Get(Copy)[..8]} in "
+                + $"{HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}"
         );
         return MayHaveNoData(job) && input.HomeOf(home.Instance.Component, KeyOf(job)) is null
             ? result with

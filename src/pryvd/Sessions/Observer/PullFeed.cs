@@ -176,7 +176,8 @@ internal sealed class PullFeed(
             throw new RpcException(
                 new Status(
                     StatusCode.ResourceExhausted,
-                    $"The stream was closed because the observer read nothing for {PullLimits.WriteTimeout.TotalSeconds} s; resume from the applied index."
+                    "The stream was closed because the observer read nothing for "
+                        + $"{PullLimits.WriteTimeout.TotalSeconds} s; reconnect from the last applied log index."
                 )
             );
         }

@@ -31,7 +31,7 @@ internal static class PullServer
 
         if (!session.MayServe)
         {
-            throw Reject(session, child, StatusCode.Unavailable, "the node currently has no upstream itself");
+            throw Reject(session, child, StatusCode.Unavailable, "the node has lost the connection to its own upstream node");
         }
 
         var members = session.Configuration.Members.Count;
@@ -41,7 +41,7 @@ internal static class PullServer
                 child,
                 StatusCode.ResourceExhausted,
                 session.Leads
-                    ? "the node is the leader and serves only a few observers"
+                    ? "the node is the leader and has reached its limit of observers"
                     : "the node already serves the maximum number of observers"
             );
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);

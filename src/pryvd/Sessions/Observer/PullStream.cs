@@ -113,7 +113,7 @@ internal sealed class PullStream(
     {
         if (frame.Standing.Depth >= PullLimits.MaxDepth)
         {
-            throw Failed($"the upstream node is {frame.Standing.Depth} hops away from a member");
+            throw Failed($"the upstream node is too far from a Raft member ({frame.Standing.Depth} hops)");
         }
 
         var hasData = frame.Entries is not null || frame.Snapshot is not null;
@@ -137,8 +137,9 @@ internal sealed class PullStream(
         if (pulled.Entries[0].Term < applied.Term.Value)
         {
             throw new PullDivergedException(
-                $"{upstream.Address} has entry {pulled.First} with term {pulled.Entries[0].Term}, but this node applied entry {applied.Index} with term {applied.Term}: their histories have diverged. "
-                    + $"To fetch the state again, {session.Context.HowToRejoin}"
+                $"{upstream.Address} has entry {pulled.First} with term {pulled.Entries[0].Term}, but this node applied "
+                    + $"entry {applied.Index} with term {applied.Term}: their histories have diverged. To fetch the state "
+                    + $"again, {session.Context.HowToRejoin}"
             );
         }
 

@@ -64,7 +64,10 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
                 () => OnConnected(upstream),
                 stop
             );
-            session.Context.Logger.LogDebug("A better upstream than {Upstream} may be available", upstream.Address);
+            session.Context.Logger.LogDebug(
+                "A node closer to the leader than upstream {Upstream} may be available",
+                upstream.Address
+            );
         }
         catch (Exception failure)
             when (failure is RpcException or IOException or InvalidOperationException && !stop.IsCancellationRequested)

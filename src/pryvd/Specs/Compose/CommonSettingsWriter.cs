@@ -31,8 +31,8 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
         {
             service.Keys.AddNote(
                 "platform",
-                $"this machine is {environment.Architecture}; "
-                    + $"'docker pull --platform {Model.Clip.To(platform, 64)} {image ?? defaultName}' pulls the image for the requested platform, which runs only on nodes of that "
+                $"this machine is {environment.Architecture}; 'docker pull --platform {Model.Clip.To(platform, 64)} "
+                    + $"{image ?? defaultName}' pulls the image for the requested platform, which runs only on nodes of that "
                     + "platform"
             );
         }

@@ -88,7 +88,8 @@ public static class ComposeFile
     {
         if (!SpecRules.IsComponentName(service.Key.Value))
         {
-            return $"'{Model.Clip.To(service.Key.Value, 64)}' is not a valid component name; use letters, digits and ._-, a letter or digit first, at most {SpecLimits.NameCharacters}";
+            return $"'{Model.Clip.To(service.Key.Value, 64)}' is not a valid component name; use letters, digits and ._-, a "
+                + $"letter or digit first, at most {SpecLimits.NameCharacters}";
         }
 
         return service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; specify at least an image" : null;
@@ -153,8 +154,8 @@ public static class ComposeFile
                 document.AddNote(
                     name.At,
                     "volumes",
-                    "in pryvd a volume is a folder on the node of its instance; copy the existing data into that "
-                        + "folder; see docs/import.md"
+                    "in pryvd a volume is a folder on the instance's node. Copy the existing data into that folder, as "
+                        + "docs/import.md explains"
                 );
             }
         }

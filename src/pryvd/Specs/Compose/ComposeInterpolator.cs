@@ -237,7 +237,8 @@ internal sealed partial class ComposeInterpolator
             _notes.Add(
                 text.At,
                 name,
-                $"has no value; set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use --secret {key}=@FILE), or set it in the file .env and import again"
+                $"the variable has no value. Set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use "
+                    + $"--secret {key}=@FILE), or set it in the file .env and import again"
             );
             return Variable(ClusterVariables.Prefix + key);
         }
@@ -324,7 +325,8 @@ internal sealed partial class ComposeInterpolator
         _notes.Add(
             text.At,
             name,
-            "has no value and is left empty, as in compose; if a value is needed, set it in the file .env next to the compose file, and run this command again"
+            "the variable has no value and is left empty, as in compose. If a value is needed, set it in the file .env "
+                + "next to the compose file, and run this command again"
         );
         return "";
     }

@@ -58,7 +58,8 @@ public static partial class ComposeProject
             root.AddNote(
                 new SourcePosition(1, 1),
                 "secrets",
-                $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets; {SecretExtractor.Command([file, .. environment.OverrideFiles ?? []])} sets them in the cluster"
+                $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets. Run "
+                    + $"{SecretExtractor.Command([file, .. environment.OverrideFiles ?? []])} to set them in the cluster"
             );
         }
 
@@ -151,7 +152,8 @@ public static partial class ComposeProject
             service.AddNote(
                 name.At,
                 name.Value,
-                $"was skipped because its profile is not active; put COMPOSE_PROFILES={profiles[0]} in front of this command to include it"
+                $"the service was skipped because its profile is not active. Put COMPOSE_PROFILES={profiles[0]} in "
+                    + "front of this command to include it"
             );
         }
 

@@ -62,7 +62,9 @@ internal static partial class HostReferences
     // Matches host names in URLs, where credentials may precede the host. Outside URLs, matches only NAME:PORT and settings such
     // as host=NAME or "rpc.address: NAME".
     [GeneratedRegex(
-        @"(?<=://(?:[^/\s]*@)?(?:[^/?#\s""'@,]+,)*)(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
+        @"(?<=://(?:[^/\s]*@)?(?:[^/?#\s""'@,]+,)*)(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?"
+            + @"|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?"
+            + @"|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
     )]
     private static partial Regex Address();

@@ -60,7 +60,8 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
             volumes.AddNote(
                 volumes.PositionOf(volume.Source),
                 volume.Source,
-                $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder in the instance's home, and the volume's data is not copied"
+                $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume. In pryvd it is a subfolder of "
+                    + "the instance's data folder, and the volume's data is not copied"
             );
         }
 

@@ -7,13 +7,14 @@ namespace Pryvd.Specs.Compose;
 internal static class PartAdvice
 {
     private const string Address =
-        "the engine assigns the MAC address; a program that needs a fixed MAC address must stay in compose";
+        "the container engine assigns the MAC address. A program that needs a fixed MAC address must stay in compose";
 
     private static readonly HashSet<string> IgnoredKeys =
     [
         .. """
             annotations labels attach container_name develop pull_policy expose links networks network_mode profiles scale
-            deploy.labels deploy.mode deploy.endpoint_mode deploy.placement deploy.update_config deploy.rollback_config deploy.placement.constraints deploy.placement.preferences deploy.placement.max_replicas_per_node
+            deploy.labels deploy.mode deploy.endpoint_mode deploy.placement deploy.update_config deploy.rollback_config
+            deploy.placement.constraints deploy.placement.preferences deploy.placement.max_replicas_per_node
             deploy.restart_policy.max_attempts deploy.restart_policy.window healthcheck.test logging.driver logging.options
             deploy.resources.reservations.devices
             """.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries),

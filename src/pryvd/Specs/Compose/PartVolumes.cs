@@ -109,7 +109,8 @@ internal sealed partial class PartVolumes
             _shares.Add(ComposeInterpolator.ForComponent(volume.Share));
             AddNote(
                 volume,
-                $"the engine mounts {volume.Source} for each container, as in compose; its data does not move with the instance and is not backed up"
+                $"the container engine mounts {volume.Source} for each container, as in compose. Its data does not move "
+                    + "with the instance and is not backed up"
             );
         }
         else if (_folders.IsHostMount(volume))
@@ -133,8 +134,8 @@ internal sealed partial class PartVolumes
         {
             AddNote(
                 volume,
-                $"{volume.Source} stays a folder of the machine, but the project's data is in the instance's home. "
-                    + $"Therefore {_service.Name} does not see the live data at {volume.Target}. Mount the volumes "
+                $"{volume.Source} is still mounted from the host, but the project's data is now in the instance's data "
+                    + $"folder. Therefore {_service.Name} does not see the live data at {volume.Target}. Mount the volumes "
                     + "themselves, or use 'pryvd backup setup'"
             );
         }
@@ -143,7 +144,7 @@ internal sealed partial class PartVolumes
             AddNote(
                 volume,
                 $"{volume.Source} stays on the machine, so data that {_service.Name} writes to it does not move with "
-                    + "the instance and is not backed up; use a volume for data, or add :ro"
+                    + "the instance and is not backed up. Use a volume for data, or add :ro"
             );
         }
     }
@@ -180,7 +181,7 @@ internal sealed partial class PartVolumes
         {
             AddNote(
                 volume,
-                $"{volume.Source} is mounted read-only; if the program changes the file, mount its folder instead. "
+                $"{volume.Source} is mounted read-only. If the program changes the file, mount its folder instead. "
                     + "Otherwise add :ro"
             );
         }
@@ -204,7 +205,8 @@ internal sealed partial class PartVolumes
         {
             AddNote(
                 volume,
-                $"{volume.Source} is stored unencrypted on the nodes, including {secret}; to store that file as a secret, move it out of the folder and list it under 'secrets'"
+                $"{volume.Source} is stored unencrypted on the nodes, including {secret}. To store that file as a "
+                    + "secret, move it out of the folder and list it under 'secrets'"
             );
         }
 
@@ -212,7 +214,7 @@ internal sealed partial class PartVolumes
         {
             AddNote(
                 volume,
-                $"{volume.Source} is sent to the nodes as a bundle each time the component is applied, so keep it at that path"
+                $"{volume.Source} is uploaded to the nodes each time the component is applied, so keep it at that path"
             );
         }
     }
@@ -283,8 +285,8 @@ internal sealed partial class PartVolumes
             {
                 AddNote(
                     volume,
-                    $"the component already has its own copy of {volume.Source}, which its program may have changed; "
-                        + "copy any new files into the instance's home manually"
+                    $"the component already has its own copy of {volume.Source}, which its program may have changed. "
+                        + "Copy any new files into the instance's data folder manually"
                 );
             }
 
@@ -303,8 +305,8 @@ internal sealed partial class PartVolumes
         {
             _service.Keys.AddMissingData(
                 volume.At,
-                $"{volume.Source} {obstacle}, so its changes no longer reach {_service.Name}. Move the offending files "
-                    + $"out of the folder, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
+                $"{volume.Source} {obstacle}, so its changes no longer reach {_service.Name}. Move those files out of "
+                    + $"the folder, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
             );
         }
         else if (obstacle.Length > 0 && !_folders.IsKnown(volume))
@@ -365,7 +367,8 @@ internal sealed partial class PartVolumes
 
     // Matches paths of devices, sockets and system settings, which are not application data.
     [GeneratedRegex(
-        @"^/(dev|proc|sys|run|var/run|lib/modules|usr/(s?bin|lib|share/zoneinfo))(/|\z)|^/etc/(localtime|timezone|machine-id|hosts|hostname|resolv\.conf|os-release)\z|^/var/log\z|\.sock\z",
+        @"^/(dev|proc|sys|run|var/run|lib/modules|usr/(s?bin|lib|share/zoneinfo))(/|\z)"
+            + @"|^/etc/(localtime|timezone|machine-id|hosts|hostname|resolv\.conf|os-release)\z|^/var/log\z|\.sock\z",
         RegexOptions.CultureInvariant
     )]
     private static partial Regex RuntimePaths();

@@ -205,7 +205,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
             service.Keys.AddNote(
                 item.At,
                 name,
-                "was not imported because its file is missing or too large; build an image that contains the file (FROM the image, COPY the file)"
+                "this entry was not imported because its file is missing or too large. Build an image that contains "
+                    + "the file (FROM the image, COPY the file)"
             );
             return null;
         }
@@ -220,7 +221,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
             service.Keys.AddNote(
                 item.At,
                 name,
-                $"is missing, not text, or too large; store it in the cluster with 'pryvd var set {document.Scope}--secret --string {document.KeyForMissingValue(variable)}=@FILE'"
+                "the file is missing, not text, or too large. Store it in the cluster with 'pryvd var set "
+                    + $"{document.Scope}--secret --string {document.KeyForMissingValue(variable)}=@FILE'"
             );
         }
 

@@ -188,14 +188,16 @@ internal sealed partial class ProjectFolders
             {
                 document.AddMissingData(
                     successor.Volume.At,
-                    $"{successor.Volume.Source} would start empty, because the data of {Names.Display(source!)} is "
-                        + "stored in the cluster and does not follow a local rename. To keep the data, keep "
-                        + $"{Names.Display(source!)} in the file"
+                    $"{successor.Volume.Source} would start empty, because the cluster stores the data under the old "
+                        + $"name {Names.Display(source!)}. To keep the data, keep {Names.Display(source!)} in the file"
                 );
             }
             else
             {
-                document.AddNote("services", $"the folder {name} is no longer mounted; its data stays in the home");
+                document.AddNote(
+                    "services",
+                    $"the folder {name} is no longer mounted; its data stays in the instance's data folder"
+                );
             }
         }
 

@@ -47,7 +47,9 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             {
                 service.Keys.AddNote(
                     "networks",
-                    $"{Model.Clip.To(address, 64)} is left out: all parts share one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; use the service name '{service.Name}' where other services use this address"
+                    $"{Model.Clip.To(address, 64)} is left out: all containers of the instance share one network, "
+                        + $"{(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; "
+                        + $"use the service name '{service.Name}' where other services use this address"
                 );
             }
         }
@@ -102,7 +104,8 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         {
             document.AddNote(
                 "networks",
-                $"all parts share one network, so services without a common network in compose, such as {apart}, can reach each other in pryvd"
+                "all containers of the instance share one network, so services without a common network in compose, "
+                    + $"such as {apart}, can reach each other in pryvd"
             );
         }
 
@@ -126,22 +129,24 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             if (definition.IsTrue("external") || definition.Peek("external") is YamlMap)
             {
                 reason =
-                    "is shared with other projects: the projects find each other by name if all of them run in pryvd "
+                    "is shared with other projects. They can reach each other by name only if all of them run in pryvd "
                     + "and the private network is on ('pryvd network enable')";
             }
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {
                 reason =
-                    "assigns containers addresses in the machine's network; in pryvd their published ports are open on the node's addresses";
+                    "gives containers addresses on the host's network. In pryvd their published ports are open on the "
+                    + "node's addresses";
             }
             else if (definition.IsTrue("enable_ipv6"))
             {
-                reason = "uses IPv6, but the parts' network does not; the parts are reachable at the node's addresses";
+                reason = "uses IPv6, but the instance's network does not. The containers are reachable at the node's addresses";
             }
             else if (definition.Child("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
             {
                 reason =
-                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but the parts' network uses the engine's MTU; set the MTU in the engine ('mtu' in /etc/docker/daemon.json)";
+                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but pryvd uses the container engine's MTU. Set the MTU in "
+                    + "the engine ('mtu' in /etc/docker/daemon.json)";
             }
 
             if (reason.Length > 0)

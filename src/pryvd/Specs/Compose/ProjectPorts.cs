@@ -66,7 +66,8 @@ internal sealed class ProjectPorts
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than the "
-                        + $"{byProtocol[0].Ports[0].Protocol} port, and in pryvd a port has only one set of addresses"
+                        + $"{byProtocol[0].Ports[0].Protocol} port, and pryvd binds both protocols of a port to the same "
+                        + $"addresses"
                 )
             );
         }
@@ -99,7 +100,9 @@ internal sealed class ProjectPorts
                 "ports",
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port {taken.Port.Number} of '{taken.Service.Name}'; a host port can have only one target, even with different addresses or protocols, so this mapping was skipped"
+                    $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port "
+                        + $"{taken.Port.Number} of '{taken.Service.Name}'. A host port can have only one target, even with "
+                        + $"different addresses or protocols, so this mapping was skipped"
                 )
             );
             return;

@@ -206,8 +206,11 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
 
     /// <summary>Returns the command that stores all secrets of a file in the cluster, each scoped to its component.</summary>
     /// <param name="files">The file paths. A name with spaces, such as "standard input", is not a path and becomes "-".</param>
-    public static string Command(params IReadOnlyList<string> files) =>
-        $"'pryvd component import {string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file))} --secrets | pryvd var import -'";
+    public static string Command(params IReadOnlyList<string> files)
+    {
+        var arguments = string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file));
+        return $"'pryvd component import {arguments} --secrets | pryvd var import -'";
+    }
 
     /// <summary>For each secret that a text references, tells the user how to set the secret.</summary>
     /// <param name="text">Text from a component file.</param>

@@ -80,7 +80,8 @@ internal static partial class SecretScanner
     private static partial Regex Address();
 
     [GeneratedRegex(
-        "(PASSWORD|PASSWD|PASSPHRASE|SECRET|REQUIREPASS|MASTERAUTH|TOKEN|(^|[_.-])(PASS|PW|PWD)|(API|SECRET|ACCESS|PRIVATE|ENCRYPTION|SIGNING|MASTER|SHARED)[_.-]?KEY)$",
+        "(PASSWORD|PASSWD|PASSPHRASE|SECRET|REQUIREPASS|MASTERAUTH|TOKEN|(^|[_.-])(PASS|PW|PWD)"
+            + "|(API|SECRET|ACCESS|PRIVATE|ENCRYPTION|SIGNING|MASTER|SHARED)[_.-]?KEY)$",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
     )]
     private static partial Regex SecretNameSuffix();

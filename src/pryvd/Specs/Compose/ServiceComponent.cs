@@ -22,8 +22,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         {
             service.Keys.AddNote(
                 "depends_on",
-                "components start at the same time, and a component that fails without its dependency is restarted. To "
-                    + "start them in order, apply the files one at a time"
+                "pryvd starts components at the same time, and restarts one that fails because its dependency is not "
+                    + "ready. To start them in order, apply the files one at a time"
             );
         }
 
@@ -43,7 +43,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                 port => ServiceRoutes.NameOf(port, others.PortsOf(service)),
                 _component
             ),
-            "as in compose; remove this line to restart an instance that fails its checks"
+            "as in compose; remove this line to restart the instance when its health checks fail"
         );
         ServiceResources.Write(service, _deploy, _component);
         ServiceResources.Constraints(_deploy, _component);
@@ -73,8 +73,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             _component.Add(
                 "count",
                 0,
-                $"the service {isolation} in compose, but would use its node's network in pryvd; 'count: "
-                    + $"{count ?? "1"}' starts it anyway"
+                $"the service {isolation} in compose, but would use its node's network in pryvd. Set 'count: "
+                    + $"{count ?? "1"}' to start it anyway"
             );
             service.Keys.AddNote(
                 service.Key.At,
@@ -89,7 +89,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             _component.Add(
                 "count",
                 0,
-                $"belongs to a profile ({string.Join(", ", profiles)}); 'count: {count ?? "1"}' starts it"
+                $"the service belongs to a profile ({string.Join(", ", profiles)}) and is not started; set 'count: "
+                    + $"{count ?? "1"}' to start it"
             );
         }
         else
@@ -109,7 +110,9 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         );
         service.Keys.AddNote(
             "build",
-            $"build the image and put it beside the component file: 'docker build -t {service.Name} {options}{build.Text("context") ?? service.Keys.Text("build") ?? "."} && docker save -o {service.Name}.tar {service.Name}'"
+            $"build the image and put it beside the component file: 'docker build -t {service.Name} "
+                + $"{options}{build.Text("context") ?? service.Keys.Text("build") ?? "."} && docker save -o "
+                + $"{service.Name}.tar {service.Name}'"
         );
     }
 
@@ -137,7 +140,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         if (unnamed.Count > 0)
         {
             var names = string.Join(", ", unnamed);
-            _component.Comment($"needs the address of {names}, but no setting here specifies it");
+            _component.Comment($"the service needs the address of {names}, but none of its settings contains that address");
             service.Keys.AddNote(
                 service.DependsOn.Count > 0 ? "depends_on" : "command",
                 $"no setting specifies the address of {names}, and service names do not resolve in pryvd. Set the "
@@ -190,7 +193,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             _component.Add(
                 "run",
                 "once",
-                _restart.IsExplicit ? "" : "as in compose, where a service without 'restart' is not restarted"
+                _restart.IsExplicit ? "" : "the service has no 'restart' key, so it is not restarted, as in compose"
             );
         }
         else if (!_restart.IsExplicit)
@@ -230,7 +233,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                 "ports",
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node "
+                    $"'ports' is only for TCP. The program is reachable at {port.Number}/{port.Protocol} on its node "
                         + $"without an entry under 'ports'. Make sure that no other program on the node uses that port"
                 )
             );
@@ -241,7 +244,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 service.Key.At,
                 "ports",
-                $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; {HowToClosePort}. Also list the port under 'ports'"
+                $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; "
+                    + $"{HowToClosePort}. Also list the port under 'ports'"
             );
         }
 
@@ -255,7 +259,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 port.At,
                 "ports",
-                $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it; configure another port in the program's settings"
+                $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it. Configure "
+                    + "another port in the program's settings"
             );
         }
 
@@ -264,7 +269,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 port.At,
                 "ports",
-                $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to "
+                $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}. To "
                     + "use another port, change it in the program's settings"
             );
         }
@@ -286,7 +291,8 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 port.At,
                 "ports",
-                $"'{other}' listens on {port.Number} too, so the two services never run on the same node; configure another port for one of them"
+                $"'{other}' listens on {port.Number} too, so the two services can never run on the same node. Configure "
+                    + "another port for one of them"
             );
         }
     }

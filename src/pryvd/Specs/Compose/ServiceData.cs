@@ -26,7 +26,8 @@ internal static class ServiceData
                 AddNote(
                     service,
                     volume,
-                    $"{volume.Target} is not mounted; write it under 'files' with 'mount: {volume.Target}', or build an image that contains it"
+                    $"{volume.Target} is not mounted; list it under 'files' with 'mount: {volume.Target}', or build an "
+                        + "image that contains it"
                 );
                 continue;
             }

@@ -66,8 +66,8 @@ internal static class ServiceHealth
         component.Add("host", address[0]);
         service.Keys.AddNote(
             "labels",
-            $"{route.Host}: the scheme is https, so the port gets an 'https' check, and proxies use HTTPS. If {path} "
-                + "answers with an error, write 'checks' with another path in x-pryvd"
+            $"{route.Host}: the scheme is https, so the port gets an 'https' health check, and proxies use HTTPS. If "
+                + $"{path} returns an error, set another path under 'checks' in x-pryvd"
         );
     }
 

@@ -158,7 +158,7 @@ internal sealed class ServicePart(
             service.Keys.AddNote(
                 "depends_on",
                 $"waits only until '{name}' is running, because a health check defined in its image is not imported. "
-                    + "Write the check under 'checks' of that part"
+                    + "Add the check under 'checks' for that service"
             );
         }
     }

@@ -106,7 +106,8 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
             service.AddNote(
                 at,
                 "ports",
-                $"'{own}' covers {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; the ports were left out. List only the ports that clients use, or run the component on the node's network"
+                $"'{own}' covers {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}, so they "
+                    + "were left out. List only the ports that clients use, or run the component on the node's network"
             );
             return [];
         }

@@ -54,7 +54,9 @@ internal static class ServiceReader
         {
             service.AddNote(
                 key,
-                $"compose does not use a shell and drops '{Model.Clip.To(ComposeInterpolator.ForComponent(split.Remainder), 64)}', so the import drops it too; to run the whole line, write [sh, -c, '...']"
+                "compose does not use a shell and drops "
+                    + $"'{Model.Clip.To(ComposeInterpolator.ForComponent(split.Remainder), 64)}', so the import drops it too. "
+                    + "To run the whole line, write [sh, -c, '...']"
             );
         }
 
@@ -107,7 +109,8 @@ internal static class ServiceReader
                 service.AddNote(
                     name.At,
                     "depends_on",
-                    $"'restart: true' has no effect: the service keeps running when '{name.Value}' is updated or restarted; use 'pryvd component restart' if it does not reconnect"
+                    $"'restart: true' has no effect: the service keeps running when '{name.Value}' is updated or "
+                        + "restarted. Use 'pryvd component restart' if it does not reconnect"
                 );
             }
         }
@@ -148,7 +151,8 @@ internal static class ServiceReader
             .ForEach(other =>
                 service.AddNote(
                     "volumes_from",
-                    $"'{Model.Clip.To(other.Text, 64)}' is not part of this project, so its folders are missing; list them under 'data'"
+                    $"'{Model.Clip.To(other.Text, 64)}' is not part of this project, so its volumes were not imported; "
+                        + "list them under 'data'"
                 )
             );
         var inherited = others

@@ -84,7 +84,8 @@ internal static partial class ServiceResources
         {
             placement.AddNote(
                 "constraints",
-                $"'{Model.Clip.To(text, 64)}' has no equivalent; tag the nodes with 'pryvd node tag', and require that tag under 'constraints'"
+                $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd; tag the nodes with 'pryvd node tag', and "
+                    + "require that tag under 'constraints'"
             );
         }
 

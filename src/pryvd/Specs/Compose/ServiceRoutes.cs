@@ -36,8 +36,8 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
         {
             service.AddNote(
                 "labels",
-                $"{route.Host}: no route was created, because the port is not known; Traefik takes the port from the "
-                    + "image, so add the port under 'expose'"
+                $"{route.Host}: no route was created, because the port is not known. Traefik reads it from the image, "
+                    + "but pryvd needs it under 'expose'"
             );
         }
 
@@ -110,8 +110,8 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     /// <summary>Returns the message that tells the user why no route was created for a service.</summary>
     /// <param name="reason">Describes the restricted traffic that the service received in compose.</param>
     public static string NoRouteAdvice(string reason) =>
-        $"the service received {reason} in compose, but a route would admit all clients. Therefore no route was "
-        + "created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+        $"no route was created, because the service received {reason} in compose, and a route would admit all clients. "
+        + "Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();

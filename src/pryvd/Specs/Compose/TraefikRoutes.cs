@@ -66,7 +66,8 @@ internal static partial class TraefikRoutes
         {
             service.AddNote(
                 "labels",
-                $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so no route was created"
+                $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not "
+                    + "serve this service ('traefik.enable'), so no route was created"
             );
             return [];
         }
@@ -103,7 +104,8 @@ internal static partial class TraefikRoutes
         {
             service.AddNote(
                 "labels",
-                $"{route}: the route matches this path and its subpaths; Traefik's PathPrefix also matches {route}-1 and any other path with that prefix"
+                $"{route}: the route matches only this path and its subpaths. Traefik's PathPrefix also matches "
+                    + $"{route}-1 and any other path with that prefix"
             );
         }
 
@@ -124,7 +126,8 @@ internal static partial class TraefikRoutes
         {
             service.AddNote(
                 "labels",
-                $"no route was created for {Model.Clip.To(other.Split('=')[0], 128)}, because only the HTTP routers of Traefik 2 and 3 are imported; publish the port, or add 'routes' in x-pryvd"
+                $"no route was created for {Model.Clip.To(other.Split('=')[0], 128)}, because only the HTTP routers of "
+                    + "Traefik 2 and 3 are imported. Publish the port, or add 'routes' in x-pryvd"
             );
         }
     }
@@ -196,7 +199,9 @@ internal static partial class TraefikRoutes
 
     // Matches rules such as Host(`a.example`) && PathPrefix(`/api`), also with several hosts or paths in parentheses.
     [GeneratedRegex(
-        @"^\s*(?:Host\([^()]*\)|\(\s*Host\([^()]*\)(?:\s*\|\|\s*Host\([^()]*\))*\s*\))\s*&&[\s(]*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\)(?:\s*\|\|\s*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\))*[\s)]*\z",
+        @"^\s*(?:Host\([^()]*\)|\(\s*Host\([^()]*\)(?:\s*\|\|\s*Host\([^()]*\))*\s*\))\s*&&[\s(]*"
+            + @"PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\)"
+            + @"(?:\s*\|\|\s*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\))*[\s)]*\z",
         RegexOptions.CultureInvariant
     )]
     private static partial Regex Paths();

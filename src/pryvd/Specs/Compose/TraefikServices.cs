@@ -23,7 +23,7 @@ internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
         if (name is null && _settings.Count > 1)
         {
             return new TraefikBackend(
-                "the labels define several Traefik services and the router names none of them; Traefik also rejects "
+                "the labels define several Traefik services and the router names none of them. Traefik also rejects "
                     + "such labels"
             );
         }

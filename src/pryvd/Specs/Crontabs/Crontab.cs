@@ -61,7 +61,7 @@ public static partial class Crontab
                     file,
                     entries[0].Line,
                     entries[0].Split().First,
-                    "is treated as the program of this line, as in a user crontab; if this word is a user name, import "
+                    "is treated as the program of this line, as in a user crontab. If this word is a user name, import "
                         + "the file from its system location, /etc/crontab or /etc/cron.d"
                 )
             );

@@ -27,7 +27,8 @@ internal static class LocalNodeConstraint
         else
         {
             addNote(
-                "can be placed on any node, but its programs and files may exist only on this machine; use 'constraints: [{ tag: node, is: NAME }]' to pin it to this machine"
+                "the component can run on any node, but its programs and files may exist only on this machine. Use "
+                    + "'constraints: [{ tag: node, is: NAME }]' to pin it to this machine"
             );
         }
     }

@@ -50,7 +50,7 @@ internal sealed partial class UnitComponent(
                         _component.Add(
                             variable.Key,
                             ComposeInterpolator.ForComponent(variable.Value),
-                            variables.IsSplit(variable.Key) ? "the variable's value is also written out in 'command'" : ""
+                            variables.IsSplit(variable.Key) ? "the variable's value is also copied into 'command'" : ""
                         )
                     )
             );
@@ -92,7 +92,7 @@ internal sealed partial class UnitComponent(
             {
                 unit.AddNote(
                     installed[0],
-                    "starts the unit when the machine sleeps, wakes up or shuts down. pryvd does not do that: the "
+                    "starts the unit when the machine sleeps, wakes up or shuts down. pryvd has no such trigger: the "
                         + "component runs once when it is applied"
                 );
             }
@@ -113,7 +113,7 @@ internal sealed partial class UnitComponent(
                 unit.Text("Restart") is null ? "ExecStart" : "Restart",
                 "systemd "
                     + $"{(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, "
-                    + "but pryvd always restarts the program; 'run: once' leaves it stopped after exit code 0"
+                    + "but pryvd always restarts the program. Use 'run: once' to leave it stopped after exit code 0"
             );
         }
 
@@ -153,7 +153,10 @@ internal sealed partial class UnitComponent(
         var names = unit.Take("AmbientCapabilities").SelectMany(unit.Tokens).Select(Capabilities.Normalize).ToList();
         if (names.Exists(name => !Capabilities.All.Contains(name)))
         {
-            unit.AddNote("AmbientCapabilities", "could not be parsed; list the program's capabilities under 'capabilities'");
+            unit.AddNote(
+                "AmbientCapabilities",
+                "this value could not be parsed; list the program's capabilities under 'capabilities'"
+            );
         }
         else if (user is not null && names.Count > 0)
         {
@@ -211,9 +214,15 @@ internal sealed partial class UnitComponent(
     {
         if (unit.Name.IsTemplate)
         {
+            var explanation = user.NeedsInstance
+                ? ", which also determines the user"
+                : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces "
+                    + "the name after the @";
             unit.AddNote(
                 user.NeedsInstance ? "User" : "ExecStart",
-                $"the unit is a template; 'pryvd component import {unit.Name.Template("NAME")}' creates the component for one of its instances{(user.NeedsInstance ? ", which also determines the user" : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces the name after the @")}"
+                $"the unit is a template. 'pryvd component import {unit.Name.Template("NAME")}' creates the component "
+                    + "for one of its "
+                    + $"instances{explanation}"
             );
         }
     }
@@ -234,7 +243,8 @@ internal sealed partial class UnitComponent(
         {
             unit.AddNote(
                 needed.First(setting => unit.Tokens(setting).Contains(others[0])),
-                $"does not wait for {string.Join(", ", others)}; the instance is restarted if it fails without these services, and 'constraints' can restrict it to nodes that run them"
+                $"the component does not wait for {string.Join(", ", others)}. If it fails without these services, it "
+                    + "is restarted. Use 'constraints' to restrict it to nodes that run them"
             );
         }
 

@@ -173,9 +173,14 @@ public static class UnitFiles
             environment.Read(own, manager, user.Account),
             user
         );
+        var disable = DisableCommand(
+            unit.EndsWith(Service, Ordinal) ? unit : name.Component + Service,
+            timer is not null,
+            manager.Owner is not null
+        );
         own.NoteSection(
             "Service",
-            $"stop the unit with {DisableCommand(unit.EndsWith(Service, Ordinal) ? unit : name.Component + Service, timer is not null, manager.Owner is not null)} before you apply the component, or both will write to the same files"
+            $"stop the unit with {disable} before you apply the component, or both will write to the same files"
         );
         ImportValidator.Validate(name.Component, yaml).ToList().ForEach(rejection => own.AddNote("ExecStart", rejection));
         return new ImportedComponent(name.Component, yaml);

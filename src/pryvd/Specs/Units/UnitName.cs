@@ -126,7 +126,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
     private static string WithCredentialsNote(string specifier, Action<string> addNote)
     {
         addNote(
-            $"{specifier} is the unit's credentials folder, which components do not have; store the credentials as cluster secrets, with 'pryvd var set --secret NAME=@FILE'"
+            $"{specifier} is the unit's credentials folder, which components do not have; store the credentials as "
+                + "cluster secrets, with 'pryvd var set --secret NAME=@FILE'"
         );
         return specifier;
     }

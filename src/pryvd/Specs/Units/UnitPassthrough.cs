@@ -140,7 +140,10 @@ internal sealed partial class UnitPassthrough(
     {
         if (name is "StandardOutput" or "StandardError")
         {
-            unit.AddNote(name, $"output goes to '{Model.Clip.To(text, 64)}' as before, so 'pryvd logs' does not show it");
+            unit.AddNote(
+                name,
+                $"the program's output goes to '{Model.Clip.To(text, 64)}' as before, so 'pryvd logs' does not show it"
+            );
         }
         else if (
             name == "LimitNOFILE"
@@ -149,7 +152,7 @@ internal sealed partial class UnitPassthrough(
                 .Any(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files > max)
         )
         {
-            unit.AddNote(name, $"is more than this machine allows, so systemd lowers the limit to {max}");
+            unit.AddNote(name, $"the value is higher than this machine allows, so systemd lowers the limit to {max}");
         }
     }
 

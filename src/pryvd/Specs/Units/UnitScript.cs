@@ -26,7 +26,8 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
             {
                 unit.AddNote(
                     Start,
-                    "may appear only once in a service, so systemd rejects this unit; the component uses the last command"
+                    "this key may appear only once in a service, so systemd rejects this unit. The component uses the "
+                        + "last command"
                 );
             }
 
@@ -51,8 +52,8 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         {
             unit.AddNote(
                 privileged,
-                $"ran as root under systemd, but runs as '{user}' in pryvd; run the command manually once on each node, "
-                    + "or make it a separate component"
+                $"the command ran as root under systemd, but runs as '{user}' in pryvd. Run it manually once on each "
+                    + "node, or make it a separate component"
             );
         }
 

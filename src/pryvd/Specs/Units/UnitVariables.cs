@@ -41,7 +41,8 @@ internal sealed class UnitVariables(
         if (ComposeInterpolator.IsVariable(value))
         {
             addNote(
-                $"${name} is a secret, so it is passed as one argument; if it contains several arguments, write them into 'command', using cluster variables"
+                $"${name} is a secret, so it is passed as one argument. If it contains several arguments, write them "
+                    + "into 'command', using cluster variables"
             );
             return [ComposeInterpolator.Variable(name)];
         }

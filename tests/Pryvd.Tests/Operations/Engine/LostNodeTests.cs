@@ -118,7 +118,7 @@ public sealed class LostNodeTests
         Assert.Equal(
             (
                 JobState.Failed,
-                "core/1 lost its node after ana had moved to it; core/0 keeps its old copy, which will not be deleted"
+                "the node of core/1 was lost after ana moved there. core/0 keeps its old copy of the user's data, which will not be deleted"
             ),
             (world.Job.State, world.Job.Message)
         );

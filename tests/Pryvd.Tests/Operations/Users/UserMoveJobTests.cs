@@ -88,7 +88,7 @@ public sealed class UserMoveJobTests
     {
         var world = new UserMoveWorld { HangingHook = HookNames.Verify };
         world.Until(job => !job.IsOpen);
-        Assert.Contains("longer than 5 s", world.Job.Message, StringComparison.Ordinal);
+        Assert.Contains("exceeded the limit of 5 s", world.Job.Message, StringComparison.Ordinal);
         world.AssertAtHome(UserMoveWorld.Source);
     }
 
@@ -99,7 +99,7 @@ public sealed class UserMoveJobTests
         var world = new UserMoveWorld { CopyDuration = TimeSpan.FromSeconds(6), HasCursors = false };
         world.Until(job => world.IsFrozen(UserMoveWorld.Source) || !job.IsOpen);
         Assert.Contains(
-            "takes 6 s, which exceeds the time for which the writes of ana may be frozen",
+            "takes 6 s, but the writes of ana may not be frozen that long",
             world.Job.Message,
             StringComparison.Ordinal
         );

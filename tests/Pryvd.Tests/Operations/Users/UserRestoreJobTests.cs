@@ -31,7 +31,7 @@ public sealed class UserRestoreJobTests
         var world = new UserRestoreWorld(isKnown);
         world.Until(job => !job.IsOpen);
         AssertOutcome(world, JobState.Done, isKnown);
-        Assert.Equal("ana has the data of backup 01234567 in core/0", world.Job.Message);
+        Assert.Equal("ana was restored from backup 01234567 in core/0", world.Job.Message);
         Assert.Equal([KeyValuePair.Create(new InstanceId("core", 0), 1L)], world.Records.State.UserCounts);
     }
 

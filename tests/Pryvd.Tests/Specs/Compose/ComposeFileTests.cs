@@ -56,7 +56,7 @@ public sealed class ComposeFileTests
                 timeout: 30s
                 failures: 5
             restart:
-              unhealthy: false  # as in compose; remove this line to restart an instance that fails its checks
+              unhealthy: false  # as in compose; remove this line to restart the instance when its health checks fail
             data: [/var/lib/postgresql/data]
             container:
               cap_add: [SYS_NICE]
@@ -97,12 +97,12 @@ public sealed class ComposeFileTests
         Assert.Equal(
             [
                 "3: networks: a container uses the network of its node",
-                "9: depends_on: components start at the same time",
+                "9: depends_on: pryvd starts components at the same time",
                 "10: ports: the program listens directly on its node, so it is reached at port 3000, not 8080",
                 "12: DB_PASSWORD: looks like a secret, so it was omitted from the file; set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
                 "12: db.address: 'db' does not resolve in pryvd; set its address with 'pryvd var set db.address=ADDRESS'",
                 "15: volumes: the data is not copied automatically; docs/import.md explains how to copy the files of a volume (also line 23)",
-                "16: volumes: /etc/wiki.conf is not mounted; write it under 'files' with 'mount: /etc/wiki.conf'",
+                "16: volumes: /etc/wiki.conf is not mounted; list it under 'files' with 'mount: /etc/wiki.conf'",
                 "17: labels: pryvd does not use labels",
                 "19: ports: port 5432 of 'db' was closed to other machines in compose, but is open in pryvd",
             ],
@@ -149,7 +149,7 @@ public sealed class ComposeFileTests
         );
 
         Assert.All(imported.Components, component =>
-            Assert.Contains("# needs the address of store1, store2,", component.Yaml, StringComparison.Ordinal)
+            Assert.Contains("# the service needs the address of store1, store2,", component.Yaml, StringComparison.Ordinal)
         );
         Assert.Contains(imported.Notes, note =>
             note.Key == "command" && note.Advice.Contains("/etc/hosts", StringComparison.Ordinal)
@@ -162,7 +162,7 @@ public sealed class ComposeFileTests
         var yaml = Import(Service("profiles: [debug]\nscale: 3")).Components[0].Yaml;
 
         Assert.StartsWith(
-            "component: web\ncount: 0  # belongs to a profile (debug); 'count: 3' starts it\n",
+            "component: web\ncount: 0  # the service belongs to a profile (debug) and is not started; set 'count: 3' to start it\n",
             yaml,
             StringComparison.Ordinal
         );
@@ -214,7 +214,7 @@ public sealed class ComposeFileTests
     )]
     [InlineData(
         "healthcheck: { test: curl http://WEB/ }",
-        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this line to restart an instance that fails its checks\n"
+        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this line to restart the instance when its health checks fail\n"
     )]
     [InlineData(
         "labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']",

@@ -97,7 +97,7 @@ public sealed class CrontabTests
     [InlineData("@reboot a", 1, "when the component is applied")]
     [InlineData("# x\n0~30 3 * * * a", 2, "is not a valid schedule")]
     [InlineData("0 3 * * * a\nwhatever", 2, "was skipped")]
-    [InlineData("0 3 * * * backup a", 1, "if this word is a user")]
+    [InlineData("0 3 * * * backup a", 1, "If this word is a user")]
     public void A_line_that_needs_a_decision_gets_a_note(string text, int line, string expected) =>
         Assert.Contains(Import("standard input", text).Notes, note =>
             note.Line == line && note.Advice.Contains(expected, StringComparison.Ordinal)

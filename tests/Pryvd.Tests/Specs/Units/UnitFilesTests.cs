@@ -105,7 +105,7 @@ public sealed class UnitFilesTests
     [InlineData("ExecStart=:/bin/app $$a ${B}", "command: [/bin/app, \"$$a\", \"$${B}\"]\n")]
     [InlineData(
         "ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"",
-        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # the variable's value is also written out in 'command'\n"
+        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # the variable's value is also copied into 'command'\n"
     )]
     [InlineData(
         "ExecStart=/bin/app\nLimitNOFILE=65536\nUMask=0027",
@@ -357,7 +357,9 @@ public sealed class UnitFilesTests
         Assert.Contains(line, Crontab.Import("tab", "@daily a", Machine(null)).Components[0].Yaml, StringComparison.Ordinal);
 
         var unknown = Crontab.Import("tab", "@daily a", new ComposeEnvironment(_ => null, _ => null, _ => null));
-        Assert.Contains(unknown.Notes, note => note.Advice.Contains("can be placed on any node", StringComparison.Ordinal));
+        Assert.Contains(unknown.Notes, note =>
+            note.Advice.Contains("the component can run on any node", StringComparison.Ordinal)
+        );
     }
 
     [Fact]

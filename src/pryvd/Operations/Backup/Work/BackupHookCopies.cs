@@ -41,7 +41,9 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             return !assignment.Wanted
                 ? null
                 : throw new WorkException(
-                    $"{assignment.Instance} is not running, so its '{HookNames.Backup}' hook cannot copy the data; to back up the files directly, first stop the component with 'pryvd component stop {assignment.Instance.Component}'"
+                    $"{assignment.Instance} is not running, so its '{HookNames.Backup}' hook cannot copy the data. To "
+                        + "back up the files directly, first stop the component with 'pryvd component stop "
+                        + $"{assignment.Instance.Component}'"
                 );
         }
 
@@ -81,7 +83,8 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
         if (needed > free)
         {
             throw new IOException(
-                $"the data needs {Quantities.FormatApproximateSize(needed)}, but only {Quantities.FormatApproximateSize(Math.Max(0, free))} of disk space is available"
+                $"the data needs {Quantities.FormatApproximateSize(needed)}, but only "
+                    + $"{Quantities.FormatApproximateSize(Math.Max(0, free))} of disk space is available"
             );
         }
 

@@ -163,7 +163,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return $"the latest writes of {Instance} could not be copied within the pause limit of {JobMessages.Time(PauseLimit)} ({SettingRule.PauseLimitMs.Key})";
+            return $"the latest writes of {Instance} could not be copied within the pause limit of "
+                + $"{JobMessages.Time(PauseLimit)} ({SettingRule.PauseLimitMs.Key})";
         }
     }
 

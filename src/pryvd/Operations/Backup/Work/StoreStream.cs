@@ -52,7 +52,7 @@ internal static class StoreStream
         var self = request.Context.Self.Name;
         if (BackupLocations.FolderOn(BackupSettings.From(request.State.Vars).To, self) is not { } folder)
         {
-            throw Errors.Conflict($"The cluster's backups are not on node {self}.");
+            throw Errors.Conflict($"Node {self} does not store the cluster's backups.");
         }
 
         var server = Server ?? throw Errors.Conflict(MissingServerMessage(self));

@@ -94,7 +94,7 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     {
         if (end.Cause == RunEndCause.Lost)
         {
-            throw new WorkException("the command was lost when the process that supervised it exited, so its result is unknown")
+            throw new WorkException("the command's result is unknown, because the process that supervised it exited")
             {
                 IsLost = true,
             };

@@ -56,7 +56,7 @@ internal sealed class StreamServer(
     {
         if (!await from.MoveNext(aborted) || from.Current.Opening is not { } opening)
         {
-            throw Errors.Invalid("A stream must start with an opening message.");
+            throw Errors.Invalid("The first message of a stream must be the opening request.");
         }
 
         if (opening.What == ExecChunks.Name && agent is { Context.Session: { } session })
@@ -140,7 +140,7 @@ internal sealed class StreamServer(
             );
         if (agent.Context is not { } context || await context.Session.ReadIndexAsync().WaitAsync(cancel) is null)
         {
-            throw Errors.NoLeader("The stream was not opened");
+            throw Errors.NoLeader("The data stream between the nodes could not be opened");
         }
 
         var state = context.Session.Store.Read().State;

@@ -64,7 +64,7 @@ internal sealed class HomeMove(AgentContext context)
                 var acquiring = context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
                 if (!acquiring.IsCompleted)
                 {
-                    progress.Report("waiting for the standby on this node to be updated; the copy then starts from it");
+                    progress.Report("waiting for this node's standby to be updated, so that the move can reuse its data");
                 }
 
                 using var instanceLock = await acquiring;

@@ -31,8 +31,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
             if (!isExchanged)
             {
                 throw new IOException(
-                    $"The fetched copy {restored} no longer exists, and the data folder {home} does not contain the "
-                        + "restored data."
+                    $"The downloaded backup {restored} no longer exists, and the data folder {home} does not contain "
+                        + "the restored data."
                 );
             }
 

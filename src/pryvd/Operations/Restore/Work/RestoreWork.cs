@@ -74,7 +74,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             || owner.First != origin.First
         )
         {
-            return $"the backup is not the data of {origin.First}";
+            return $"the backup does not contain the data of {origin.First}";
         }
 
         // Fix the file owners, because the backup may come from another node with different user and group ids.
@@ -110,7 +110,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 {
                     case RestoreJob.Back:
                         return homes.RollBack(assignment, request.Job.Id, context.Session.Time.Now) is { } aside
-                            ? $"The data that the instance used after the restore is kept for a day in {Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
+                            ? "The data that the instance used after the restore is kept for a day in "
+                                + $"{Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
                             : "";
                     case RestoreJob.Empty:
                         homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);

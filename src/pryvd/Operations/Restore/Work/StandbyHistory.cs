@@ -56,7 +56,7 @@ internal sealed class StandbyHistory(AgentContext context)
             if (_lastErrors.GetValueOrDefault(instance) != failure.Message)
             {
                 context.Session.Context.Logger.LogWarning(
-                    "The history of {Instance} has a gap: {Reason}",
+                    "The snapshot history of {Instance} has a gap: {Reason}",
                     instance,
                     failure.Message
                 );
@@ -120,7 +120,7 @@ internal sealed class StandbyHistory(AgentContext context)
 
         if (HomeMarker.Read(unfinished) is not { } marker || marker != HomeMarker.Read(tree))
         {
-            throw new IOException($"The snapshot of {tree} lacks the marker of the standby.");
+            throw new IOException($"The snapshot of {tree} does not contain the standby's marker file.");
         }
 
         await Task.Run(() => DurableFile.FlushAll(unfinished), cancel);

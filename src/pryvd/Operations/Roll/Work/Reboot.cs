@@ -42,7 +42,7 @@ internal sealed class Reboot(IDriver driver, bool isService)
         if (!isService)
         {
             throw new WorkException(
-                "the daemon is not a systemd service here, so nothing would start it after a reboot; reboot the machine manually"
+                "the daemon is not a systemd service here, so it would not start after a reboot; reboot the machine manually"
             );
         }
 

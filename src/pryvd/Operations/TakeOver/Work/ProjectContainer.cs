@@ -122,8 +122,11 @@ internal sealed record ProjectContainer(
     }
 
     /// <summary>Formats a port binding as in a compose file: 127.0.0.1:8080:80.</summary>
-    private static string PortOf(string inside, JsonElement binding) =>
-        $"{(TextOf(binding, "HostIp") is { Length: > 0 } address and not ("0.0.0.0" or "::") ? $"{address}:" : "")}{TextOf(binding, "HostPort")}:{inside.Replace("/tcp", "", StringComparison.Ordinal)}";
+    private static string PortOf(string inside, JsonElement binding)
+    {
+        var host = TextOf(binding, "HostIp") is { Length: > 0 } address and not ("0.0.0.0" or "::") ? $"{address}:" : "";
+        return $"{host}{TextOf(binding, "HostPort")}:{inside.Replace("/tcp", "", StringComparison.Ordinal)}";
+    }
 
     private static string TextOf(JsonElement item, string name) =>
         item.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";

@@ -42,9 +42,11 @@ internal sealed class ProjectEngine(Engine engine)
             }
 
             var others = all.Select(ProjectOf).OfType<string>().Distinct().Order(StringComparer.Ordinal).ToList();
-            throw new WorkException(
-                $"No container of the compose project '{project}' is running at {engine.Path}. {(others.Count == 0 ? "No other project was found" : $"Other projects: {string.Join(", ", others)}; select one with --project")}."
-            );
+            var hint =
+                others.Count == 0
+                    ? "No other project was found"
+                    : $"Other projects: {string.Join(", ", others)}; select one with --project";
+            throw new WorkException($"No container of the compose project '{project}' is running at {engine.Path}. {hint}.");
         }
 
         var mounts = own.SelectMany(ProjectMount.FromContainer)
@@ -97,8 +99,8 @@ internal sealed class ProjectEngine(Engine engine)
             )
             {
                 throw new WorkException(
-                    $"{other.GetProperty("Name").GetString()!.TrimStart('/')}, which is not part of the project, writes "
-                        + $"to {shared.Name} as well. Stop that container first."
+                    $"{other.GetProperty("Name").GetString()!.TrimStart('/')} also writes to {shared.Name}, but is not "
+                        + "part of the project. Stop that container first."
                 );
             }
         }
@@ -252,8 +254,8 @@ internal sealed class ProjectEngine(Engine engine)
         return mount with
         {
             Error =
-                $"The engine mounts the volume {mount.Volume} only while a container uses it, so the volume cannot be "
-                + "copied after the project stops. Copy its data into a plain volume first.",
+                $"The container engine mounts the volume {mount.Volume} only while a container uses it, so the volume "
+                + "cannot be copied after the project stops. Copy its data into a plain volume first.",
         };
     }
 

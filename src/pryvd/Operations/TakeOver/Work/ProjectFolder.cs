@@ -50,7 +50,8 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
             else if (mount is { Volume.Length: > 0, IsWritable: true })
             {
                 throw new WorkException(
-                    $"The volume {mount.Name} of {mount.Service} would not be copied, because {spec.Name} stores no data at {mount.Target}. List that path under 'data', or remove the volume from the project."
+                    $"The volume {mount.Name} of {mount.Service} would not be copied, because {spec.Name} has no data "
+                        + $"folder at {mount.Target}. List that path under 'data', or remove the volume from the project."
                 );
             }
         }
@@ -61,7 +62,8 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
             .ToList();
         return all.GroupBy(folder => folder.HomePath).FirstOrDefault(same => same.Count() > 1) is { } both
             ? throw new WorkException(
-                $"{string.Join(" and ", both.Select(folder => folder.Name))} would both become the folder {both.Key[1..]} of {spec.Name}. Rename one of them under 'data'."
+                $"{string.Join(" and ", both.Select(folder => folder.Name))} would both become the folder "
+                    + $"{both.Key[1..]} of {spec.Name}. Rename one of them under 'data'."
             )
             : all;
     }

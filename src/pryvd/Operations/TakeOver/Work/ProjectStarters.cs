@@ -92,7 +92,8 @@ internal sealed partial class ProjectStarters(string root)
             string[] names = UnitFolders.Any(folder => File.Exists(Path.Combine(root, folder, timer))) ? [unit, timer] : [unit];
             yield return Systemctl(names) is { } error
                 ? $"{unit} would start the project again, and could not be disabled: {error}. Run 'systemctl disable {string.Join(' ', names)}'"
-                : $"{string.Join(" and ", names)} used to start the project, and {(names.Length == 1 ? "is" : "are")} now disabled";
+                : $"{string.Join(" and ", names)} previously started the project, and "
+                    + $"{(names.Length == 1 ? "is" : "are")} now disabled";
         }
     }
 

@@ -114,7 +114,8 @@ internal sealed class TakeOver(
         if (policies.Count > 0)
         {
             progress(
-                $"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at boot. Remove them before the machine restarts."
+                $"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at "
+                    + "boot. Remove them before the machine restarts."
             );
         }
 
@@ -151,7 +152,7 @@ internal sealed class TakeOver(
             await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
 
-        progress($"{journal.Project} runs as before");
+        progress($"{journal.Project} is running as it was before the take-over");
         if (isRemoved)
         {
             CleanUp(journal);

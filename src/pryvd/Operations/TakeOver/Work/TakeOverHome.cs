@@ -24,7 +24,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
         if (Directory.Exists(Folder))
         {
             throw new IOException(
-                $"There is data of an earlier {instance} in {Folder}. Move that folder away if you no longer need it."
+                $"An earlier instance named {instance} left data in {Folder}. Move that folder away if you no longer need it."
             );
         }
     }

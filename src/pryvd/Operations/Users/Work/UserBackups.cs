@@ -71,13 +71,14 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
             );
             if (!File.Exists(FetchedFile(job, move)))
             {
-                throw new WorkException($"the backup is not the data of {move.User}");
+                throw new WorkException($"the backup does not contain the data of {move.User}");
             }
 
             if (job.Kind != UserRestoreJob.Verification.Name && BelongsToEarlierUser(job, move))
             {
                 throw new WorkException(
-                    $"the backup belongs to an earlier user who was also called {move.User}. To restore that user, first remove the current {move.User}"
+                    $"the backup belongs to a removed user who was also called {move.User}. To restore that user, first "
+                        + $"remove the current {move.User}"
                 );
             }
 

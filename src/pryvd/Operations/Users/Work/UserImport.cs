@@ -78,7 +78,8 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         if (TextOf(remoteOutput) is var remote && remote != local)
         {
             throw new WorkException(
-                $"the data differs: the 'verify' hook printed '{Clip.To(remote, MaxCursorLength)}' in {move.From} and '{Clip.To(local, MaxCursorLength)}' in {move.To}"
+                $"the data differs: the 'verify' hook printed '{Clip.To(remote, MaxCursorLength)}' in {move.From} and "
+                    + $"'{Clip.To(local, MaxCursorLength)}' in {move.To}"
             );
         }
     }
@@ -115,7 +116,8 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         TextOf(stdout) is var cursor && UserMove.IsValidCursor(cursor)
             ? cursor
             : throw new WorkException(
-                $"the 'import' hook printed an invalid cursor; expected one line of at most {MaxCursorLength} characters, which is passed to the next export as PRYVD_SINCE"
+                $"the 'import' hook printed an invalid cursor; expected one line of at most {MaxCursorLength} "
+                    + "characters, which is passed to the next export as PRYVD_SINCE"
             );
 
     private static string TextOf(MemoryStream stream) =>

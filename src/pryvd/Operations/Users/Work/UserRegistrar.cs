@@ -42,10 +42,10 @@ internal sealed class UserRegistrar(AgentContext context)
     private async Task RunOnceAsync(CancellationToken cancel)
     {
         var listed = InstancesToList();
-        foreach (var gone in _lastErrors.Keys.Except(listed.Select(assignment => assignment.Instance)).ToList())
+        foreach (var removed in _lastErrors.Keys.Except(listed.Select(assignment => assignment.Instance)).ToList())
         {
-            _lastErrors.Remove(gone);
-            Report(gone, hasFailed: false);
+            _lastErrors.Remove(removed);
+            Report(removed, hasFailed: false);
         }
 
         foreach (var assignment in listed.Where(item => _due.GetValueOrDefault(item.Instance) <= Stopwatch.GetTimestamp()))
