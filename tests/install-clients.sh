@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the third-party programs that tests use, unless they are already installed:
 # - gRPC clients, a YAML 1.1 parser, dig, promtool, sshd and chromium, to test the daemon's interfaces and the dashboard;
-# - redis-server, PostgreSQL, MariaDB, LMDB and nginx, which run as components;
+# - redis-server, PostgreSQL, MariaDB, LMDB, LevelDB and nginx, which run as components;
 # - podman for containers, restic for backups, and rsync for copying homes.
 set -eu
 
@@ -14,6 +14,7 @@ command -v redis-server >/dev/null || packages="$packages redis-server"
 [ -d /usr/lib/postgresql ] || packages="$packages postgresql"
 [ -x /usr/sbin/mariadbd ] || packages="$packages mariadb-server"
 [ -d /usr/lib/python3/dist-packages/lmdb ] || packages="$packages python3-lmdb"
+[ -d /usr/lib/python3/dist-packages/plyvel ] || packages="$packages python3-plyvel"
 command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || packages="$packages nginx-light"
 command -v dig >/dev/null || packages="$packages bind9-dnsutils"
 command -v sshd >/dev/null || [ -x /usr/sbin/sshd ] || packages="$packages openssh-server"

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text.Json;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
@@ -28,14 +29,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         var second = Nodes.Add(habitat: new Habitat { Disk = xfs.Shared, CommandPrefix = xfs.Enter });
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
         var token = await Nodes.InitAsync();
-        var file = first.PathOf("db.yaml");
-        await File.WriteAllTextAsync(
-            file,
-            $"component: db\ncommand: [{Python}, {Script}, write, sqlite-wal, .]\nstandby: 2s\nstop: {{ grace: 100ms }}\n"
-        );
-        (await first.Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
-        (await first.Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
-        await Until.Holds("it writes", () => Task.FromResult(Acknowledged(HomeOn(first)) > 0), Timeout);
+        await ApplyAsync(first);
 
         await PutOnBtrfsAsync(first, disk);
 
@@ -60,6 +54,81 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         );
     }
 
+    [LabFact("mkfs.btrfs")]
+    [Trait("Length", "Long")]
+    [Trait("requirement", "S8")]
+    public async Task S8_a_full_image_or_a_full_disk_below_it_loses_no_data()
+    {
+        var disk = Own(new PrivateDisk("ext4", megabytes: 2_500));
+        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
+        await Task.WhenAll(first.StartAsync(), second.StartAsync());
+        var token = await Nodes.InitAsync();
+        await first.TerminateAsync();
+        NodeProcesses.KillAll(first);
+        (await UseBtrfsAsync(first, disk, "--size", "1500MiB")).Ok();
+        await first.StartAsync();
+        await Nodes.LeaderAsync();
+        await ApplyAsync(first);
+        (await second.JoinAsync(first, token)).Ok();
+        await RequireStandbysAsync(second);
+
+        // The image is allocated in advance, so the instance can still write, also into blocks that it has never used.
+        Fill(disk.Shared);
+        var written = Acknowledged(HomeOn(first));
+        await File.WriteAllBytesAsync($"{first.DataDir}/homes/probe", RandomNumberGenerator.GetBytes(64 << 20));
+        Shell.Run("sync", $"{first.DataDir}/homes/probe");
+        await Until.Holds("it still writes", () => Task.FromResult(Acknowledged(HomeOn(first)) > written + 100), Timeout);
+        await FreeAsync(disk.Shared);
+
+        // The snapshot of the last round keeps overwritten blocks, so it must give way.
+        Fill($"{first.DataDir}/homes");
+        await Until.Holds(
+            "the snapshot is deleted",
+            () => Task.FromResult(!Directory.Exists($"{first.DataDir}/homes/.snapshots/db:0/previous")),
+            Timeout
+        );
+        await FreeAsync($"{first.DataDir}/homes");
+
+        async Task FreeAsync(string folder)
+        {
+            var before = Acknowledged(HomeOn(first));
+            Array.ForEach(Directory.GetFiles(folder, "ballast*"), File.Delete);
+            await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(HomeOn(first)) > before + 100), Timeout);
+            Assert.True(await RequireStandbysAsync(second) > before);
+        }
+    }
+
+    private static void Fill(string folder)
+    {
+        Shell.TryRun("fallocate", "-l", $"{Math.Max(1, FreeBytes(folder) - (64L << 20))}", $"{folder}/ballast");
+        Shell.TryRun("dd", "if=/dev/zero", $"of={folder}/ballast2", "bs=64k", "conv=fsync");
+        Assert.InRange(FreeBytes(folder), 0, 32 << 20);
+    }
+
+    private static long FreeBytes(string folder) =>
+        Shell
+            .Run("stat", "-f", "-c", "%a %S", $"{folder}/")
+            .Split(' ')
+            .Aggregate(1L, (product, factor) => product * long.Parse(factor, CultureInfo.InvariantCulture));
+
+    private static async Task ApplyAsync(Node node)
+    {
+        var file = node.PathOf("db.yaml");
+        await File.WriteAllTextAsync(
+            file,
+            $"component: db\ncommand: [{Python}, {Script}, write, sqlite-wal, .]\nstandby: 2s\nstop: {{ grace: 100ms }}\n"
+        );
+        (await node.Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
+        (await node.Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
+        await Until.Holds("it writes", () => Task.FromResult(Acknowledged(HomeOn(node)) > 0), Timeout);
+    }
+
+    private static Task<CommandResult> UseBtrfsAsync(Node node, PrivateDisk disk, params string[] more) =>
+        PryvdProgram.RunAsync(
+            ["node", "use-btrfs", "--data-dir", node.DataDir, "--fstab", node.PathOf("fstab"), "--yes", .. more],
+            commandPrefix: disk.Enter
+        );
+
     private static string HomeOn(Node node) => $"{node.DataDir}/homes/db/0";
 
     private static int Acknowledged(string home) => File.Exists($"{home}/acked") ? File.ReadAllLines($"{home}/acked").Length : 0;
@@ -67,11 +136,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
     private static async Task PutOnBtrfsAsync(Node node, PrivateDisk disk)
     {
         var fstab = node.PathOf("fstab");
-        Task<CommandResult> RunAsync(params string[] more) =>
-            PryvdProgram.RunAsync(
-                ["node", "use-btrfs", "--data-dir", node.DataDir, "--fstab", fstab, "--yes", .. more],
-                commandPrefix: disk.Enter
-            );
+        Task<CommandResult> RunAsync(params string[] more) => UseBtrfsAsync(node, disk, more);
 
         (await RunAsync("--size", "1GiB")).Refused(1, "in use by another pryvd");
         await node.TerminateAsync();

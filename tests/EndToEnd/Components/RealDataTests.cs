@@ -22,10 +22,26 @@ public sealed class RealDataTests(ITestOutputHelper output) : ClusterTest(output
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The program "mapped" writes through a memory mapping, and never flushes.</summary>
-    [LabTheory("mkfs.btrfs", "mkfs.xfs", "redis-server")]
+    /// <summary>The programs "lmdb" and "mapped" write through memory mappings, and never flush.</summary>
+    [LabTheory(
+        "mkfs.btrfs",
+        "mkfs.xfs",
+        "git",
+        "redis-server",
+        "mariadbd",
+        "/usr/lib/postgresql",
+        "/usr/lib/python3/dist-packages/lmdb",
+        "/usr/lib/python3/dist-packages/plyvel"
+    )]
+    [InlineData("postgres", "btrfs", "xfs")]
+    [InlineData("lmdb", "btrfs", "btrfs")]
+    [InlineData("git", "btrfs", "xfs")]
     [InlineData("mapped", "xfs", "btrfs")]
+    [InlineData("mariadb", "xfs", "xfs")]
+    [InlineData("maildir", "xfs", "btrfs")]
+    [InlineData("sqlite-wal", "xfs", "xfs")]
     [InlineData("redis", "ext4", "xfs")]
+    [InlineData("leveldb", "ext4", "btrfs")]
     [InlineData("sqlite-delete", "ext4", "btrfs")]
     [Trait("Length", "Long")]
     [Trait("requirement", "S8")]

@@ -54,7 +54,10 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         InjectFaultsAsync(Habitat.Plain, Habitat.Plain);
 
     [LabTheory("mkfs.btrfs", "mkfs.xfs")]
+    [InlineData("btrfs", "btrfs")]
+    [InlineData("xfs", "xfs")]
     [InlineData("xfs", "btrfs")]
+    [InlineData("btrfs", "ext4")]
     [Trait("Length", "Long")]
     [Trait("requirement", "S8")]
     public Task S8_the_same_holds_on_other_file_systems(string first, string others) =>

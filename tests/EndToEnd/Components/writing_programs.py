@@ -4,7 +4,7 @@
                                            the program then resumes from the last number after a restart
   writing_programs.py check KIND FOLDER    opens a copy; exits with code 1 if the copy is corrupt or lacks a write that it records as acknowledged
 """
-import contextlib, glob, mmap, os, random, re, shutil, socket, sqlite3, subprocess, sys, tempfile, time
+import contextlib, glob, mailbox, mmap, os, random, re, shutil, socket, sqlite3, subprocess, sys, tempfile, time
 
 
 class Sqlite:
@@ -52,6 +52,43 @@ class Lmdb:
     def numbers(self):
         with self.database.begin() as look:
             return {int(key) for key, value in look.cursor() if len(value) == 3000}
+
+
+class Leveldb:
+    def __init__(self, folder):
+        import plyvel
+        # The small buffer makes it compact its files all the time.
+        self.database = plyvel.DB(f"{folder}/leveldb", create_if_missing=True, paranoid_checks=True, write_buffer_size=1 << 18)
+
+    def begin(self):
+        pass
+
+    def put(self, n):
+        with self.database.write_batch() as change:
+            change.put(b"%d" % n, os.urandom(3000))
+            change.put(b"%d" % random.randint(1, n), os.urandom(3000))
+
+    def numbers(self):
+        return {int(key) for key, value in self.database.iterator(verify_checksums=True) if len(value) == 3000}
+
+
+class Maildir:
+    """Each message is linked from tmp/ into new/, and is later moved to cur/."""
+
+    def __init__(self, folder):
+        self.folder = f"{folder}/mail"
+        self.box = mailbox.Maildir(self.folder)
+
+    def begin(self):
+        pass
+
+    def put(self, n):
+        key = self.box.add(f"Subject: {n}\n\n{os.urandom(1500).hex()}\n")
+        if n % 2:
+            os.rename(f"{self.folder}/new/{key}", f"{self.folder}/cur/{key}:2,S")
+
+    def numbers(self):
+        return {int(message["Subject"]) for message in self.box if len(message.get_payload()) == 3001}
 
 
 class Mapped:
@@ -213,7 +250,7 @@ class Mariadb(Sql):
 
 
 KINDS = {
-    "sqlite-delete": SqliteDelete, "sqlite-wal": SqliteWal, "lmdb": Lmdb, "mapped": Mapped,
+    "sqlite-delete": SqliteDelete, "sqlite-wal": SqliteWal, "lmdb": Lmdb, "leveldb": Leveldb, "maildir": Maildir, "mapped": Mapped,
     "git": Git, "redis": Redis, "postgres": Postgres, "mariadb": Mariadb,
 }
 
