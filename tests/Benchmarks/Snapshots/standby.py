@@ -6,6 +6,8 @@ BLOCK = 8192
 ROW_BYTES, MEGABYTES_PER_SCALE = 1400, 166
 PEER_PORT, LINK_PORT = 7411, 7511
 LINK_BYTES_PER_SECOND, LINK_ONE_WAY_SECONDS = 50e6 / 8, 0.01
+FAILED_AFTER_SECONDS = 15
+STARTED = time.monotonic()
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
 AS_POSTGRES = "setpriv --reuid postgres --regid postgres --clear-groups"
 CONNECTION = "-h /mnt/run -U postgres"
@@ -38,6 +40,11 @@ def run(command, **more):
     if done.returncode:
         raise RuntimeError(f"{command} exited with code {done.returncode}: {done.stdout}{done.stderr}")
     return done.stdout.strip()
+
+
+def report(text):
+    minutes, seconds = divmod(int(time.monotonic() - STARTED), 60)
+    print(f"{minutes:3}:{seconds:02}  {text}")
 
 
 def read(path):
@@ -225,51 +232,71 @@ class Files:
 class Round:
     began: float
     ended: float
-    pause: float
     sent: int
-    cpu: float
     is_complete: bool
 
 
-def processes():
-    """Returns the CPU seconds of all pryvd processes with their exited children, and whether a round is running."""
-    ticks, is_copying = 0, False
+@dataclasses.dataclass
+class Sample:
+    """The state of both nodes at one time. The CPU seconds are those of all pryvd processes with their exited children."""
+
+    time: float
+    sent: int
+    cpu: float = 0
+    is_transferring: bool = False
+    is_copying_locally: bool = False
+
+
+def take_sample(link):
+    time.sleep(0.1)
+    sample = Sample(time.time(), link.bytes)
     for folder in glob.glob("/proc/[0-9]*"):
         command, fields = read(f"{folder}/cmdline").split("\0"), read(f"{folder}/stat").rpartition(")")[2].split()
-        is_copying |= "snapshot-work" in command or command[0] == "/bin/cp"
+        sample.is_transferring |= "snapshot-work" in command
+        sample.is_copying_locally |= command[0] == "/bin/cp"
         with contextlib.suppress(OSError):
             if os.path.samefile(f"{folder}/exe", options.pryvd):
-                ticks += sum(map(int, fields[11:15]))
-    return ticks / os.sysconf("SC_CLK_TCK"), is_copying
+                sample.cpu += sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+    return sample
 
 
 def measure_round(name, work, source, marker, link):
-    """A round lasts from the start of its first process until its last one exits, which includes the history snapshot."""
+    """A round lasts from the start of its first process until its history snapshot is made."""
     def pauses():
         return [int(ms) / 1000 for ms in re.findall(r"were paused for (\d+) ms", read(f"{source.data}/guard/guard.log"))]
 
     previous, earlier_pauses, deadline = read(marker), len(pauses()), time.time() + options.interval + 120
-    while True:
-        sent, (cpu, is_copying) = link.bytes, processes()
-        if is_copying:
-            break
+    first = now = take_sample(link)
+    while not now.is_transferring:
         assert time.time() < deadline, "no round has started"
-        time.sleep(0.1)
-    began = ended = time.time()
-    while time.time() - ended < 1:
-        time.sleep(0.1)
-        if processes()[1]:
-            ended = time.time()
-        # A late round is followed by the next one at once.
-        if read(marker) != previous and time.time() - began > options.interval:
-            break
-    pause = max(pauses()[earlier_pauses:], default=0)
-    result = Round(began, ended, pause, link.bytes - sent, processes()[0] - cpu, read(marker) != previous)
-    waits = [took for end, took in work.transactions() if end >= began]
-    longest = f", longest transaction {max(waits):.2f} s" if waits else ""
-    outcome = "complete" if result.is_complete else "FAILED"
-    print(f"  {name}: {outcome} after {ended - began:.1f} s, pause {pause:.2f} s{longest}, "
-          f"{result.sent / 1e6:,.1f} MB sent, {result.cpu:.1f} CPU seconds, load average {os.getloadavg()[0]:.1f}")
+        first, now = now, take_sample(link)
+
+    active = now
+    while read(marker) == previous and now.time - active.time < FAILED_AFTER_SECONDS:
+        now = take_sample(link)
+        if now.is_transferring:
+            active = now
+    is_complete = read(marker) != previous
+    complete = active = last = now
+
+    # A late round is followed by the next one at once.
+    while last.time - active.time < 1 and not (now := take_sample(link)).is_transferring:
+        last = now
+        if now.is_copying_locally:
+            active = now
+
+    result = Round(first.time, active.time, last.sent - first.sent, is_complete)
+    figures = [f"{'complete' if is_complete else 'FAILED'} after {complete.time - first.time:.1f} s"]
+    if active is not complete:
+        figures.append(f"history {active.time - complete.time:.1f} s")
+    if previous and is_complete:
+        gap = (json.loads(read(marker))["MomentMs"] - json.loads(previous)["MomentMs"]) / 1000
+        figures.append(f"{gap:.0f} s newer than the previous standby")
+    figures.append(f"pause {max(pauses()[earlier_pauses:], default=0):.2f} s")
+    if waits := [took for end, took in work.transactions() if end >= first.time]:
+        figures.append(f"longest transaction {max(waits):.2f} s")
+    figures += [f"{result.sent / 1e6:,.1f} MB sent", f"{last.cpu - first.cpu:.1f} CPU seconds"]
+    report(f"{name}: {', '.join(figures)}, load average {os.getloadavg()[0]:.1f}")
     return result
 
 
@@ -314,7 +341,7 @@ def measure_case(workload, file_systems, folder):
     source.cli("component", "apply", "-", "--yes", input=json.dumps(component))
     home, copies = f"{source.data}/homes/data/0", f"{standby.data}/homes/data/0.standby"
     work.fill(home)
-    print(f"  the home has {int(run(f'du -sk {home}').split()[0]) * 1024 / 1e9:.1f} GB")
+    report(f"the home has {int(run(f'du -sk {home}').split()[0]) * 1024 / 1e9:.1f} GB")
     run(f"sync -f {home} && touch {home}/filled")
     work.start_load()
     token = json.loads(source.cli("token", "create", "-o", "json"))["token"]
@@ -329,14 +356,14 @@ def measure_case(workload, file_systems, folder):
     work.stop_load()
     if transactions:
         waits = [took for end, took in transactions if not any(item.began <= end <= item.ended + 1 for item in rounds)]
-        print(f"  longest transaction between rounds: {max(waits, default=0):.2f} s; "
-              f"{len(transactions) / (transactions[-1][0] - transactions[0][0]):.0f} transactions/s in all")
+        report(f"longest transaction between rounds: {max(waits, default=0):.2f} s; "
+               f"{len(transactions) / (transactions[-1][0] - transactions[0][0]):.0f} transactions/s in all")
     assert all(item.is_complete for item in rounds), "a round has failed"
     tree = json.loads(read(f"{copies}/whole"))["Tree"]
     if transactions:
         changed = changed_bytes(f"{copies}/{'b' if tree == 'a' else 'a'}", f"{copies}/{tree}")
-        print(f"  last round: {changed / 1e6:,.1f} MB of changed blocks; sent / changed = {rounds[-1].sent / changed:.2f}")
-    print(f"  {work.verify(f'{copies}/{tree}')}")
+        report(f"last round: {changed / 1e6:,.1f} MB of changed blocks; sent / changed = {rounds[-1].sent / changed:.2f}")
+    report(work.verify(f"{copies}/{tree}"))
 
 
 def main():
