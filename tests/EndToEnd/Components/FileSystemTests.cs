@@ -73,7 +73,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         await RequireStandbysAsync(second);
 
         // The image is allocated in advance, so the instance can still write, also into blocks that it has never used.
-        Fill(disk.Shared);
+        await FillAsync(disk.Shared);
         var written = Acknowledged(HomeOn(first));
         await File.WriteAllBytesAsync($"{first.DataDir}/homes/probe", RandomNumberGenerator.GetBytes(64 << 20));
         Shell.Run("sync", $"{first.DataDir}/homes/probe");
@@ -81,7 +81,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         await FreeAsync(disk.Shared);
 
         // The snapshot of the last round keeps overwritten blocks, so it must give way.
-        Fill($"{first.DataDir}/homes");
+        await FillAsync($"{first.DataDir}/homes");
         await Until.Holds(
             "the snapshot is deleted",
             () => Task.FromResult(!Directory.Exists($"{first.DataDir}/homes/.snapshots/db:0/previous")),
@@ -98,11 +98,17 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         }
     }
 
-    private static void Fill(string folder)
+    /// <summary>Repeats until no space is left, because the node frees some space when it notices the shortage.</summary>
+    private static async Task FillAsync(string folder)
     {
         Shell.TryRun("fallocate", "-l", $"{Math.Max(1, FreeBytes(folder) - (64L << 20))}", $"{folder}/ballast");
-        Shell.TryRun("dd", "if=/dev/zero", $"of={folder}/ballast2", "bs=64k", "conv=fsync");
-        Assert.InRange(FreeBytes(folder), 0, 32 << 20);
+        await Until.Holds($"{folder} is full", () => Task.FromResult(TryFill()), Timeout);
+
+        bool TryFill()
+        {
+            Shell.TryRun("dd", "if=/dev/zero", $"of={folder}/ballast2", "bs=64k", "oflag=append", "conv=notrunc,fsync");
+            return FreeBytes(folder) <= 32 << 20;
+        }
     }
 
     private static long FreeBytes(string folder) =>

@@ -260,11 +260,15 @@ def write(kind, folder, told=os.devnull):
     program.begin()
     acked = os.open(f"{folder}/acked", os.O_RDWR | os.O_CREAT | os.O_APPEND)
     told = os.open(told, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+    # A full disk can cut off the last line.
+    os.ftruncate(acked, os.pread(acked, 1 << 30, 0).rfind(b"\n") + 1)
     n = int((os.pread(acked, 1 << 30, 0).split() or [0])[-1])
     while True:
         n += 1
         program.put(n)
-        os.write(acked, b"%d\n" % n)
+        line = b"%d\n" % n
+        if os.write(acked, line) < len(line):
+            sys.exit("the disk is full")
         os.write(told, b"%d %d\n" % (time.time_ns() // 1_000_000, n))
         time.sleep(0.002)
 
@@ -290,7 +294,7 @@ def check(kind, copy):
     finally:
         if isinstance(program, Server):
             program.end()
-        shutil.rmtree(os.path.dirname(folder))
+        shutil.rmtree(os.path.dirname(folder), ignore_errors=True)
     return 0
 
 
