@@ -31,6 +31,7 @@ def parse_options():
     add("--rounds", default=5, type=int, help="measured rounds")
     add("--slow-rounds", default=1, type=int, help="rounds of the database on a link with 20 ms and 50 Mbit/s")
     add("--hold-ms", default=10_000, type=int, help="the pause limit; a high one shows how long a pause has to be")
+    add("--preload", action="store_true", help="save time: copy the data locally, so that the first copy only compares it")
     add("--case", nargs=3, help=argparse.SUPPRESS)
     return parser.parse_args()
 
@@ -322,6 +323,13 @@ def changed_bytes(old, new):
     return total
 
 
+def preload(home, tree, file_system):
+    os.makedirs(os.path.dirname(tree))
+    run(f"{'btrfs subvolume create' if file_system == 'btrfs' else 'mkdir'} {tree}")
+    run(f"cp -a {home}/. {tree} && sync -f {tree}")
+    report("the standby's node has a local copy")
+
+
 def measure_case(workload, file_systems, folder):
     assert os.getpid() == 1 and not run("ip route"), "a case must run in namespaces of its own"
     # The paths are short enough for sockets, and the user postgres can reach them wherever --dir is.
@@ -342,6 +350,8 @@ def measure_case(workload, file_systems, folder):
     home, copies = f"{source.data}/homes/data/0", f"{standby.data}/homes/data/0.standby"
     work.fill(home)
     report(f"the home has {int(run(f'du -sk {home}').split()[0]) * 1024 / 1e9:.1f} GB")
+    if options.preload:
+        preload(home, f"{copies}/a", second or first)
     run(f"sync -f {home} && touch {home}/filled")
     work.start_load()
     token = json.loads(source.cli("token", "create", "-o", "json"))["token"]
