@@ -24,6 +24,10 @@ public static class StandbySchedule
 
     private const int MaxBackoffFactor = 8;
 
+    private const int HistoryDelayFactor = 10;
+
+    private static readonly TimeSpan SlowHistorySnapshot = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
     /// <summary>
@@ -119,6 +123,12 @@ public static class StandbySchedule
         var backoff = interval * Math.Min(MaxBackoffFactor, Math.Pow(2, failures - FailuresWithoutBackoff));
         return backoff < MaxBackoff ? backoff : MaxBackoff;
     }
+
+    /// <summary>
+    /// Returns how long standby syncs take no history snapshot after one that took the given time. The next sync waits for a
+    /// snapshot, and on XFS a snapshot clones every file. Without a delay, every sync of many files would be late.
+    /// </summary>
+    public static TimeSpan HistoryDelay(TimeSpan took) => took > SlowHistorySnapshot ? took * HistoryDelayFactor : TimeSpan.Zero;
 
     /// <summary>Selects the standby refreshes to start now: urgent refreshes first, then the oldest standbys.</summary>
     /// <param name="running">The number of refreshes in progress.</param>

@@ -28,4 +28,11 @@ public sealed class StandbyScheduleTests
     [InlineData(3_600, 3, 600)]
     public void Rounds_that_keep_failing_back_off_up_to_a_limit(int intervalSeconds, int failures, int expectedSeconds) =>
         Assert.Equal(expectedSeconds, StandbySchedule.Backoff(TimeSpan.FromSeconds(intervalSeconds), failures).TotalSeconds);
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(10, 0)]
+    [InlineData(40, 400)]
+    public void Only_a_slow_history_snapshot_delays_the_next_one(int tookSeconds, int expectedSeconds) =>
+        Assert.Equal(expectedSeconds, StandbySchedule.HistoryDelay(TimeSpan.FromSeconds(tookSeconds)).TotalSeconds);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
@@ -27,6 +28,9 @@ internal sealed class StandbyHistory(AgentContext context)
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, (long TimeMs, string Folder)> _upToDate = new();
 
+    /// <summary>For each instance, the timestamp at which its last snapshot ended, and the wait until the next one.</summary>
+    private readonly ConcurrentDictionary<InstanceId, (long Ended, TimeSpan Delay)> _delays = new();
+
     private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
 
     /// <summary>
@@ -45,7 +49,9 @@ internal sealed class StandbyHistory(AgentContext context)
         {
             if (standby.Complete is { } complete && IsDue(instance, complete.MomentMs))
             {
+                var began = Stopwatch.GetTimestamp();
                 await SnapshotAsync(instance, standby, complete, cancel);
+                _delays[instance] = (Stopwatch.GetTimestamp(), StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began)));
             }
 
             _lastErrors.TryRemove(instance, out _);
@@ -97,7 +103,9 @@ internal sealed class StandbyHistory(AgentContext context)
             _upToDate.TryGetValue(instance, out var last)
             && timeMs - last.TimeMs < IdleIntervalMs
             && Directory.Exists(last.Folder);
+        var isDelayed = _delays.TryGetValue(instance, out var wait) && Stopwatch.GetElapsedTime(wait.Ended) < wait.Delay;
         return !isCovered
+            && !isDelayed
             && CopyPolicy.HistoryMs(context.Session.Store.Read().State) > 0
             && !CopyRetention.IsShortForHistory(context.Self.Paths);
     }
