@@ -77,6 +77,8 @@ public sealed class ContainerNetworkTests(ITestOutputHelper output) : NetworkTes
         );
         await WaitForOutputAsync("started", () => Task.FromResult(Lab.Run(0, "redis-cli", "-h", "shop.internal", "get", "solo")));
 
+        await ChangeRangeAsync();
+
         // The client is on the first node, which must outlive the database.
         if (home == 1)
         {
@@ -89,6 +91,25 @@ public sealed class ContainerNetworkTests(ITestOutputHelper output) : NetworkTes
         await WaitForOutputAsync("blocked_clients:1", () => Task.FromResult(Lab.TryRun(0, "sh", "-c", blocked).Text));
         Lab.Network.Unplug(1);
         Assert.Contains("abort", await waiting, StringComparison.Ordinal);
+    }
+
+    /// <summary>
+    /// The engine wrote the first address of 'shop' into the hosts file of 'solo'. That line must not outlast the network.
+    /// </summary>
+    private async Task ChangeRangeAsync()
+    {
+        Task<string> CountAsync(string name) => ExecAsync("solo/0", $"busybox grep -cF {name} /etc/hosts; true");
+        await WaitForOutputAsync("1", () => CountAsync("0.shop.internal"));
+        (await Nodes[0].Cli("network", "disable", "--yes")).Ok();
+        await WaitForOutputAsync("0", () => CountAsync("shop.internal"));
+        foreach (var host in Enumerable.Range(0, 2))
+        {
+            await WaitForOutputAsync("", () => Task.FromResult(Lab.Run(host, "ss", "-Hlun", $"sport = :{PeerPort}")));
+        }
+
+        (await Nodes[0].Cli("network", "enable", "--yes", "--range", "10.75.0.0/16")).Ok();
+        await WaitForOutputAsync("PONG", () => ExecAsync("solo/0", "busybox timeout 5 redis-cli -h shop.internal ping"));
+        await ExpectAllReachableAsync();
     }
 
     private async Task ExpectAllReachableAsync()

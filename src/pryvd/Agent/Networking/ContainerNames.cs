@@ -31,6 +31,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, (long At, string? Replaced)> _starting = new();
 
+    private readonly Lock _writeLock = new();
     private volatile List<RunningContainer> _running = [];
     private volatile Published _published = new(ClusterState.Empty, []);
     private Published? _written;
@@ -81,18 +82,41 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
 
     public async Task RefreshAsync()
     {
-        var (published, before) = (_published, _running);
+        var before = _running;
         if (!_starting.IsEmpty || Clock.GetElapsedTime(_listedAt) > ListInterval)
         {
             await ListAsync();
         }
 
-        foreach (var container in ReferenceEquals(published, _written) ? _running.Except(before) : _running)
+        lock (_writeLock)
         {
-            Write(container, published);
-        }
+            var published = _published;
+            if (published.State.Cluster?.Network is not { } network)
+            {
+                return;
+            }
 
-        _written = published;
+            foreach (var container in ReferenceEquals(published, _written) ? _running.Except(before) : _running)
+            {
+                var aliases = NetworkNames.Aliases(published.State, container.Instance.Component, container.Instance.Part);
+                Write(container, published.Names.Concat(aliases), network);
+            }
+
+            _written = published;
+        }
+    }
+
+    /// <summary>
+    /// Removes the names of a network from all hosts files. The lines that the engine wrote are recognized only by their
+    /// addresses, so they would otherwise hide the names of a later network with another range.
+    /// </summary>
+    public void RemoveNames(PrivateNetwork network)
+    {
+        lock (_writeLock)
+        {
+            Publish(ClusterState.Empty, []);
+            _running.ForEach(container => Write(container, [], network));
+        }
     }
 
     private async Task ListAsync()
@@ -134,17 +158,16 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
             TaskScheduler.Default
         );
 
-    private void Write(RunningContainer container, Published published)
+    private void Write(RunningContainer container, IEnumerable<NetworkName> names, PrivateNetwork network)
     {
-        if (container is { SharesNetwork: true } or { HostsPath.Length: 0 } || published.State.Cluster is not { } cluster)
+        if (container is { SharesNetwork: true } or { HostsPath.Length: 0 })
         {
             return;
         }
 
         try
         {
-            var aliases = NetworkNames.Aliases(published.State, container.Instance.Component, container.Instance.Part);
-            HostsFile.Update(container.HostsPath, published.Names.Concat(aliases), cluster.Network);
+            HostsFile.Update(container.HostsPath, names, network);
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -117,9 +117,8 @@ internal sealed partial class NodeNetwork : IDisposable
             return;
         }
 
-        var recorded = File.Exists(RangePath(tools)) ? await File.ReadAllTextAsync(RangePath(tools), cancel) : "";
         await new Tunnel(tools).RemoveAsync(cancel);
-        await new Firewall(tools).RemoveAsync(recorded, cancel);
+        await new Firewall(tools).RemoveAsync(await ReadRangeAsync(tools, cancel), cancel);
         HostsFile.Update(HostsFile.MachinePath, []);
         Directory.GetFiles(tools.Folder).ToList().ForEach(File.Delete);
         Directory.Delete(tools.Folder);
@@ -211,6 +210,10 @@ internal sealed partial class NodeNetwork : IDisposable
     public void Dispose() => _wakeUp.Dispose();
 
     private static string RangePath(NetworkTools tools) => Path.Combine(tools.Folder, "range");
+
+    /// <summary>Returns the range for which the machine is set up, or an empty string.</summary>
+    private static async Task<string> ReadRangeAsync(NetworkTools tools, CancellationToken cancel) =>
+        File.Exists(RangePath(tools)) ? await File.ReadAllTextAsync(RangePath(tools), cancel) : "";
 
     private static async Task UnlessStoppedAsync(Func<CancellationToken, Task> work, CancellationToken stop)
     {
@@ -396,7 +399,18 @@ internal sealed partial class NodeNetwork : IDisposable
             await _firewall.ResetAsync(plan with { Services = new Dictionary<Service, Targets>() }, _containers.Pids, cancel);
         }
 
-        (_plan, _named, _hostsError, _keyReporter.Key) = (null, null, "", "");
+        (_plan, _hostsError, _keyReporter.Key) = (null, "", "");
+        await RemoveWithNamesAsync(cancel);
+    }
+
+    private async Task RemoveWithNamesAsync(CancellationToken cancel)
+    {
+        _named = null;
+        if (PrivateNetwork.ParseRange(await ReadRangeAsync(_tools, cancel)) is { } first)
+        {
+            _containers.RemoveNames(new PrivateNetwork(first, PrivateNetwork.DefaultPort, PrivateNetwork.DefaultMtu));
+        }
+
         await RemoveAsync(_tools, cancel);
     }
 
@@ -482,7 +496,7 @@ internal sealed partial class NodeNetwork : IDisposable
         if (await _tunnel.HasOtherAddressAsync(plan.Address, cancel))
         {
             _tools.CreateFolder();
-            await RemoveAsync(_tools, cancel);
+            await RemoveWithNamesAsync(cancel);
         }
 
         _tools.CreateFolder();
