@@ -183,7 +183,9 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     private void NoteAddress(string other, string? file, int line) =>
         service.Keys.AddNote(
             new ServiceVariable(ServiceGraph.AddressOf(other), "", file, line),
-            $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {ServiceGraph.AddressOf(other)}=ADDRESS': {Loopback} if everything runs on one node, otherwise the address of its node"
+            $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {ServiceGraph.AddressOf(other)}=ADDRESS': "
+                + $"{other}.internal if the private network is on and '{other}' lists its port under 'ports'. Otherwise use "
+                + $"{Loopback} if everything runs on one node, or the address of its node"
         );
 
     private void Run()
