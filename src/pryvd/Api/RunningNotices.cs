@@ -130,10 +130,12 @@ internal static class RunningNotices
         var shutDown = isAutomatic[true].ToLookup(assignment => CleanShutdown.StoppedAtMs(state, assignment) is not null);
         if (shutDown[true].Any())
         {
+            var first = shutDown[true].First().Instance;
             yield return Create(
                 shutDown[true],
                 $"{node.Name} was shut down; {ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
-                    + "writes. 'pryvd component explain INSTANCE' shows the state of the standby, and 'pryvd component failover INSTANCE' fails over now."
+                    + $"writes. 'pryvd component explain {first}' shows the state of the standby, and "
+                    + $"'pryvd component failover {first}' fails over now."
             );
         }
 
@@ -144,7 +146,7 @@ internal static class RunningNotices
             yield return Create(
                 shutDown[false],
                 $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby {when}. "
-                    + $"'pryvd component failover INSTANCE' fails over now."
+                    + $"'pryvd component failover {shutDown[false].First().Instance}' fails over now."
                     + WithoutStandby(state, node, isAutomatic[true])
             ) with
             {
@@ -157,8 +159,8 @@ internal static class RunningNotices
             yield return Create(
                 isAutomatic[false],
                 $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run until that node is back. If that "
-                    + $"takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest "
-                    + $"writes."
+                    + $"takes too long, 'pryvd component failover {isAutomatic[false].First().Instance}' fails over to the "
+                    + "standby and loses the latest writes."
                     + WithoutStandby(state, node, isAutomatic[false])
             );
         }

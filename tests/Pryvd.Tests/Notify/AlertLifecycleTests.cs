@@ -263,6 +263,22 @@ public sealed class AlertLifecycleTests
         Assert.StartsWith("n1 is dead; db/0 will fail over to a standby in 80 s.", alert.Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(HomePolicy.Standby, InstanceState.Healthy)]
+    [InlineData(HomePolicy.Standby, InstanceState.Stopped)]
+    [InlineData(HomePolicy.Wait, InstanceState.Healthy)]
+    public void The_commands_in_the_alert_of_a_dead_node_name_its_instance(HomePolicy home, InstanceState lastState)
+    {
+        var world = Healthy();
+        world.Change(Db, db => db with { Spec = db.Spec with { Home = home }, Standby = world.Node("n2").Id });
+        world.SetStatus(Db, lastState);
+        world.SetState("n1", NodeState.Dead);
+
+        var text = Assert.Single(new AlertRig(WithValidCertificates(world.State)).Active).Text;
+        Assert.Contains("'pryvd component failover db/0'", text, StringComparison.Ordinal);
+        Assert.Contains("'pryvd component explain db/0'", text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void An_untested_restore_is_only_info_during_the_first_week_and_ends_with_a_test()
     {
