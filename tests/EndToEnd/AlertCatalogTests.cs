@@ -57,7 +57,6 @@ public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTe
         );
 
         await FollowAsync(
-            // The restart clears the recent crashes, which would keep the incident open as a warning.
             Fault("instance_down", "instance", "down", fix: ["component", "restart", "down", "--yes", "--detach"]),
             Fault("instance_unhealthy", "instance", "sick"),
             Fault("user_task_failed", "instance", "accounts"),

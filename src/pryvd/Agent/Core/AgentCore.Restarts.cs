@@ -46,7 +46,8 @@ public sealed partial class AgentCore
         _instances[runtime.Instance] = runtime with { LastCountedRun = last.Run };
         if (WasUnexpectedExit(runtime, last, assignment))
         {
-            _effects.Add(new AgentEffect.CountRestart(runtime.Instance, last.Run, LocalDiff.DescribeLastExit(runtime)));
+            var description = LocalDiff.DescribeLastExit(runtime);
+            _effects.Add(new AgentEffect.CountRestart(runtime.Instance, last.Run, description, runtime.Crashes.IsLoop));
         }
     }
 

@@ -131,7 +131,8 @@ public abstract record AgentEffect
     /// Counts an unexpected process exit, so that operators can see it. After a daemon restart, this effect may be issued again
     /// for the same exit.
     /// </summary>
-    public sealed record CountRestart(InstanceId Instance, long Run, string ExitDescription) : AgentEffect;
+    /// <param name="IsLoop">Whether the exit is part of a crash loop.</param>
+    public sealed record CountRestart(InstanceId Instance, long Run, string ExitDescription, bool IsLoop) : AgentEffect;
 
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;
 

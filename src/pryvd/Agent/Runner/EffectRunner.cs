@@ -193,7 +193,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 {
                     if (_context.Session.Store.Read().State.Running.Assignments.Find(restart.Instance.Parent) is { } crashed)
                     {
-                        _context.Crashes.Add(crashed, _context.Session.Time.Now);
+                        _context.Crashes.Add(crashed, _context.Session.Time.Now, restart.IsLoop);
                     }
 
                     _context.Restarts.Count(restart.Instance, restart.Run, restart.ExitDescription);

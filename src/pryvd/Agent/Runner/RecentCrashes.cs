@@ -12,10 +12,20 @@ internal sealed class RecentCrashes
     private readonly Lock _lock = new();
     private readonly Dictionary<InstanceId, List<Crash>> _crashes = [];
 
-    public void Add(Assignment assignment, DateTimeOffset now)
+    /// <param name="isLoop">
+    /// Whether the crash is part of a crash loop. A loop has its own alert and resets the count, so that no warning remains after
+    /// the loop has ended.
+    /// </param>
+    public void Add(Assignment assignment, DateTimeOffset now, bool isLoop)
     {
         lock (_lock)
         {
+            if (isLoop)
+            {
+                _crashes.Remove(assignment.Instance);
+                return;
+            }
+
             foreach (
                 var expired in _crashes.Where(entry => now - entry.Value[^1].Time > Window).Select(entry => entry.Key).ToList()
             )

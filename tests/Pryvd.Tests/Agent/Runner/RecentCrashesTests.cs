@@ -13,11 +13,30 @@ public sealed class RecentCrashesTests
         {
             Assert.False(crashes.AreFrequent(assignment, now));
             now += TimeSpan.FromMinutes(2);
-            crashes.Add(assignment, now);
+            crashes.Add(assignment, now, isLoop: false);
         }
 
         Assert.True(crashes.AreFrequent(assignment, now));
         Assert.False(crashes.AreFrequent(assignment with { Restart = assignment.Restart + 1 }, now));
         Assert.False(crashes.AreFrequent(assignment, now + RecentCrashes.Window));
+    }
+
+    [Fact]
+    public void The_crashes_that_led_to_a_crash_loop_do_not_count_after_it()
+    {
+        var (crashes, assignment, now) = (new RecentCrashes(), Make.Assignment(Make.Core0, 1), DateTimeOffset.UnixEpoch);
+        for (var count = 1; count <= RecentCrashes.Threshold; count++)
+        {
+            crashes.Add(assignment, now, isLoop: count == RecentCrashes.Threshold);
+        }
+
+        for (var count = 0; count < RecentCrashes.Threshold; count++)
+        {
+            Assert.False(crashes.AreFrequent(assignment, now));
+            now += TimeSpan.FromMinutes(2);
+            crashes.Add(assignment, now, isLoop: false);
+        }
+
+        Assert.True(crashes.AreFrequent(assignment, now));
     }
 }
