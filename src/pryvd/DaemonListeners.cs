@@ -70,7 +70,7 @@ internal sealed class DaemonListeners(NodeServices node, Serilog.ILogger log) : 
         var metrics = new NodeMetrics(node.Host, node.Agent.Counts, statsd);
         if (node.Host.Options.Otlp is { } receiver)
         {
-            Track(OtlpExporter.Start(metrics, receiver, log, TimeProvider.System));
+            Track(OtlpExporter.Start(metrics, receiver, log, TimeProvider.System, () => node.Host.Session?.Problems));
         }
 
         return metrics;

@@ -29,7 +29,8 @@ internal static class MachineNotices
             .Concat(OldDisks(state, nowMs))
             .Concat(RestartedProjects(state))
             .Concat(Needs(state, nowMs))
-            .Concat(UncollectedLogs(state))
+            .Concat(Undelivered(state, NodeWarningKind.LogCollectionFailed, AlertCode.LogCollectionFailed, "logs"))
+            .Concat(Undelivered(state, NodeWarningKind.MetricsExportFailed, AlertCode.MetricsExportFailed, "metrics"))
             .Concat(Certificates(state, nowMs));
 
     private static IEnumerable<Notice> RestartedProjects(ClusterState state) =>
@@ -87,16 +88,16 @@ internal static class MachineNotices
         };
 
     /// <summary>
-    /// Reports all nodes whose logs are not being collected in a single alert, because one failed log collector affects its whole
-    /// datacenter.
+    /// Reports all nodes whose logs or metrics are not being collected in a single alert, because one failed collector affects
+    /// many nodes.
     /// </summary>
-    private static IEnumerable<Notice> UncollectedLogs(ClusterState state)
+    private static IEnumerable<Notice> Undelivered(ClusterState state, NodeWarningKind kind, AlertCode code, string what)
     {
         var failures = (
             from node in state.Nodes.Active
             where !node.IsUnresponsive
             from warning in node.Warnings
-            where warning.Kind == NodeWarningKind.LogCollectionFailed
+            where warning.Kind == kind
             select (node.Name, warning.Detail)
         ).ToList();
         if (failures.Count == 0)
@@ -107,9 +108,9 @@ internal static class MachineNotices
         var names = string.Join(", ", failures.Take(MaxListedNames).Select(failure => failure.Name));
         var more = failures.Count > MaxListedNames ? $" and {failures.Count - MaxListedNames} more" : "";
         yield return new Notice(
-            AlertCode.LogCollectionFailed,
-            "cluster/logs",
-            $"The logs of {names}{more} are not collected, because {Sentence.WithPeriod(failures[0].Detail)}"
+            code,
+            $"cluster/{what}",
+            $"The {what} of {names}{more} are not collected, because {Sentence.WithPeriod(failures[0].Detail)}"
         );
     }
 

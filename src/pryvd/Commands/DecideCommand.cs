@@ -393,6 +393,7 @@ internal static partial class DecideCommand
                 ScheduledRuns.Started(transaction, old) with
                 {
                     Release = ReleaseAtStart(transaction, component, old),
+                    StoppedAfterFailure = false,
                 },
                 decision
             ),
@@ -475,7 +476,11 @@ internal static partial class DecideCommand
             return $"{old.Instance} is stopped already";
         }
 
-        transaction.Change(old, WithReason(ScheduledRuns.Stopped(transaction, old), decision), "instance.stopped");
+        var next = ScheduledRuns.Stopped(transaction, old) with
+        {
+            StoppedAfterFailure = ReplicaLosses.IsFailedPrimary(transaction.State, old),
+        };
+        transaction.Change(old, WithReason(next, decision), "instance.stopped");
         return null;
     }
 

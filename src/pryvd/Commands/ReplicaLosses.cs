@@ -6,8 +6,9 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Records an incident when a follower replica replaces a primary whose node or data was lost. The follower may be missing
-/// acknowledged writes, and the cluster cannot tell. The incident therefore stays open until an operator acknowledges it.
+/// Records an incident when a follower replica replaces a primary that kept crashing, or whose node or data was lost. The
+/// follower may be missing acknowledged writes, and the cluster cannot tell. The incident therefore stays open until an operator
+/// acknowledges it.
 /// </summary>
 internal static class ReplicaLosses
 {
@@ -28,6 +29,12 @@ internal static class ReplicaLosses
         }
     }
 
+    /// <summary>Whether the assignment is a primary that is in a crash loop or has lost its data.</summary>
+    public static bool IsFailedPrimary(ClusterState state, Assignment assignment) =>
+        state.Cluster is { ClusterVersion: >= CommandVersions.Fifth }
+        && assignment.Role == InstanceRole.Primary
+        && state.Running.StatusOf(assignment) is { State: InstanceState.CrashLoop or InstanceState.DataLost };
+
     /// <summary>
     /// Returns the data-loss incident that promoting the follower replica would cause. Returns null if no writes can be lost, for
     /// example because the primary was stopped cleanly first.
@@ -41,15 +48,16 @@ internal static class ReplicaLosses
 
         var from = state.Nodes.Find(primary.Node);
         var isNodeLost = from is null or { IsRemoved: true } or { State: NodeState.Dead };
-        var isDataLost = state.Running.StatusOf(primary) is { State: InstanceState.DataLost };
-        if (!(isNodeLost || isDataLost) || CleanShutdown.StoppedAtMs(state, primary) is not null)
+        var hasFailed = primary.StoppedAfterFailure || IsFailedPrimary(state, primary);
+        if (!(isNodeLost || hasFailed) || CleanShutdown.StoppedAtMs(state, primary) is not null)
         {
             return null;
         }
 
+        var cause = isNodeLost ? "" : ", because the primary kept crashing or lost its data";
         var text =
             $"{primary.Instance.First} failed over from {from?.Name ?? primary.Node.Value} to its replica on "
-            + $"{state.Nodes.Find(follower.Node)?.Name}. Writes that had not reached this replica are lost.";
+            + $"{state.Nodes.Find(follower.Node)?.Name}{cause}. Writes that had not reached this replica are lost.";
         var notice = new Notice(AlertCode.ReplicaPromoted, $"instance/{primary.Instance.First}", text) { SinceMs = timeMs };
         return Incident.From(notice, timeMs);
     }

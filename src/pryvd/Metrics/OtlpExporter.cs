@@ -1,3 +1,6 @@
+using Pryvd.Model;
+using Pryvd.Sessions;
+
 namespace Pryvd.Metrics;
 
 /// <summary>
@@ -13,6 +16,7 @@ internal sealed class OtlpExporter : IAsyncDisposable
     private readonly Uri _address;
     private readonly Serilog.ILogger _log;
     private readonly TimeProvider _clock;
+    private readonly Func<LastingProblems?> _problems;
     private readonly DateTimeOffset _since;
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false })
     {
@@ -22,9 +26,15 @@ internal sealed class OtlpExporter : IAsyncDisposable
     private readonly Task _running;
     private string? _lastError;
 
-    private OtlpExporter(NodeMetrics metrics, Uri address, Serilog.ILogger log, TimeProvider clock)
+    private OtlpExporter(
+        NodeMetrics metrics,
+        Uri address,
+        Serilog.ILogger log,
+        TimeProvider clock,
+        Func<LastingProblems?> problems
+    )
     {
-        (_metrics, _address, _log, _clock, _since) = (metrics, address, log, clock, clock.GetUtcNow());
+        (_metrics, _address, _log, _clock, _problems, _since) = (metrics, address, log, clock, problems, clock.GetUtcNow());
         _running = Task.Run(RunAsync);
     }
 
@@ -33,8 +43,14 @@ internal sealed class OtlpExporter : IAsyncDisposable
     /// <param name="address">Base URL, as in the OpenTelemetry tools: /v1/metrics is appended.</param>
     /// <param name="log">Logs the first failed push, and the next push that succeeds.</param>
     /// <param name="clock">Drives the push timer.</param>
-    public static OtlpExporter Start(NodeMetrics metrics, Uri address, Serilog.ILogger log, TimeProvider clock) =>
-        new(metrics, new Uri($"{address.AbsoluteUri.TrimEnd('/')}/v1/metrics"), log, clock);
+    /// <param name="problems">Returns where failures are reported for an alert, or null while the node is in no cluster.</param>
+    public static OtlpExporter Start(
+        NodeMetrics metrics,
+        Uri address,
+        Serilog.ILogger log,
+        TimeProvider clock,
+        Func<LastingProblems?> problems
+    ) => new(metrics, new Uri($"{address.AbsoluteUri.TrimEnd('/')}/v1/metrics"), log, clock, problems);
 
     public async ValueTask DisposeAsync()
     {
@@ -51,7 +67,10 @@ internal sealed class OtlpExporter : IAsyncDisposable
         {
             do
             {
-                LogOutcome(await SendAsync());
+                var error = await SendAsync();
+                LogOutcome(error);
+                var warning = new NodeWarning(NodeWarningKind.MetricsExportFailed) { Detail = $"pushing them fails: {error}" };
+                _problems()?.Set("metrics export", error is null ? null : warning);
             } while (await timer.WaitForNextTickAsync(_stop.Token));
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)

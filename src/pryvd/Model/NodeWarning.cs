@@ -91,6 +91,8 @@ public enum NodeWarningKind
 
     LogCollectionFailed,
 
+    MetricsExportFailed,
+
     TagPluginFailed,
 
     /// <summary>

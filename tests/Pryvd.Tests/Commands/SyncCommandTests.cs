@@ -58,6 +58,33 @@ public sealed class SyncCommandTests
         Assert.Equal(isLost ? ["replica_promoted"] : [], _records.State.Incidents.Values.Select(incident => incident.Code));
     }
 
+    [Theory]
+    [InlineData("crash_loop", true)]
+    [InlineData("data_lost", true)]
+    [InlineData("healthy", false)]
+    public void A_promotion_is_recorded_as_a_possible_loss_if_the_primary_had_failed_before_it_was_stopped(
+        string state,
+        bool isLoss
+    )
+    {
+        StopPrimary(state);
+        var json = System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.Assignments][First.ToString()]);
+        Assert.Equal(isLoss, AssignmentRow.Read(First.ToString(), json, (_, _) => Copy(0).Spec).StoppedAfterFailure);
+
+        Decide("promote", 1);
+        Assert.Equal(isLoss ? ["replica_promoted"] : [], _records.State.Incidents.Values.Select(incident => incident.Code));
+        Assert.False(Copy(0).StoppedAfterFailure);
+    }
+
+    [Fact]
+    public void The_failure_of_a_primary_is_forgotten_when_it_starts_again()
+    {
+        StopPrimary("crash_loop");
+        Decide("start", 0);
+
+        Assert.False(Copy(0).StoppedAfterFailure);
+    }
+
     /// <summary>M14: the node's disk may be an older copy.</summary>
     [Fact]
     public void A_follower_whose_node_rejoins_as_a_new_member_is_no_longer_in_sync()
@@ -117,6 +144,13 @@ public sealed class SyncCommandTests
     }
 
     private Assignment Copy(int copy) => _records.State.Running.Assignments.Find(First with { Copy = copy })!;
+
+    private void StopPrimary(string lastState)
+    {
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", Copy(0), lastState)).Refused);
+        Decide("stop", 0);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", Copy(0), "stopped")).Refused);
+    }
 
     private void Decide(string action, int copy, string node = "")
     {

@@ -6,6 +6,8 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Pryvd.Metrics;
+using Pryvd.Model;
+using Pryvd.Sessions;
 using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Metrics;
@@ -14,7 +16,7 @@ namespace Pryvd.Tests.Metrics;
 public sealed class OtlpTests
 {
     [Fact]
-    public async Task A_receiver_gets_metrics_with_their_labels_and_a_rejection_is_logged()
+    public async Task A_receiver_gets_metrics_with_their_labels_and_a_rejection_is_reported()
     {
         var bodies = new List<JsonElement>();
         var answer = HttpStatusCode.OK;
@@ -36,8 +38,10 @@ public sealed class OtlpTests
         );
         await using var node = await TestNode.InitAsync();
         var metrics = new NodeMetrics(node.Host, node.Counts, node.Statsd);
+        var clock = new ShiftedClock();
+        var problems = new LastingProblems(clock);
 
-        await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System))
+        await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System, () => problems))
         {
             await Within.UntilAsync(() => Count(bodies) == 1);
         }
@@ -66,10 +70,15 @@ public sealed class OtlpTests
         Assert.True(figures["process_cpu_seconds_total"].GetProperty("sum").GetProperty("isMonotonic").GetBoolean());
 
         answer = HttpStatusCode.TooManyRequests;
-        await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System))
+        await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System, () => problems))
         {
             await Within.UntilAsync(() => node.Log.Lines.Any(line => line.Contains("429", StringComparison.Ordinal)));
         }
+
+        clock.Passed += TimeSpan.FromMinutes(1);
+        var warning = Assert.Single(problems.Warnings);
+        Assert.Equal(NodeWarningKind.MetricsExportFailed, warning.Kind);
+        Assert.Contains("429", warning.Detail, StringComparison.Ordinal);
     }
 
     private static int Count(List<JsonElement> bodies)

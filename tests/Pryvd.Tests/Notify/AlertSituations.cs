@@ -113,6 +113,7 @@ internal static class AlertSituations
         ["recipient_rejected"] = FailDelivery(NotificationState.RejectedError("550 User unknown")),
         ["clock_wrong"] = Warn(NodeWarningKind.ClockWrong, "behind"),
         ["log_collection_failed"] = Warn(NodeWarningKind.LogCollectionFailed, ""),
+        ["metrics_export_failed"] = Warn(NodeWarningKind.MetricsExportFailed, ""),
         ["tag_plugin_failed"] = Warn(NodeWarningKind.TagPluginFailed, ""),
         ["history_failed"] = Warn(NodeWarningKind.HistoryFailed, "db/0"),
         ["user_task_failed"] = Warn(NodeWarningKind.UserTaskFailed, "db/0"),

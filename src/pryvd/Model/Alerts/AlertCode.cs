@@ -409,7 +409,7 @@ public sealed record AlertCode(
         "replica_promoted",
         NoticeKind.Standby,
         AlertSeverity.Critical,
-        "A replica has replaced a primary whose node or data was lost, and may lack its last writes.",
+        "A replica has replaced a primary that kept crashing or whose node or data was lost, and may lack its last writes.",
         "Acknowledged writes may be missing, unless each write waits for a replica.",
         "pryvd component explain {name}",
         isLoss: true
@@ -576,6 +576,15 @@ public sealed record AlertCode(
         "Nodes cannot send their logs to any log collector.",
         "Searches miss these logs, and they are lost when the local files are rotated.",
         "pryvd node list"
+    );
+
+    public static readonly AlertCode MetricsExportFailed = Register(
+        "metrics_export_failed",
+        NoticeKind.Machine,
+        AlertSeverity.Warning,
+        "Nodes cannot push their metrics to the receiver in their setting `otlp`.",
+        "Graphs have gaps, and alerts that are based on these metrics do not fire.",
+        "journalctl -u pryvd"
     );
 
     public static readonly AlertCode TagPluginFailed = Register(

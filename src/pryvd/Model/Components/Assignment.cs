@@ -69,6 +69,12 @@ public sealed record Assignment
     /// </summary>
     public long AwaitingMs { get; init; }
 
+    /// <summary>
+    /// True if this primary was in a crash loop or had lost its data when it was stopped. It could then not pass its last writes
+    /// to its followers.
+    /// </summary>
+    public bool StoppedAfterFailure { get; init; }
+
     /// <summary>The spec version that this instance was most recently told to run.</summary>
     public required long SpecVersion { get; init; }
 
@@ -113,6 +119,7 @@ public sealed record Assignment
             ArrivalGeneration = ArrivalGeneration > 0 ? ArrivalGeneration : Generation,
             InSync = false,
             AwaitingMs = 0,
+            StoppedAfterFailure = false,
             HomeFrom = 0,
         };
 

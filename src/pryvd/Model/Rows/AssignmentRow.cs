@@ -42,6 +42,7 @@ public static class AssignmentRow
             InSync = row.Has("in_sync"),
             SyncMs = row.OptionalNumber("sync_ms"),
             AwaitingMs = row.OptionalNumber("awaiting_ms"),
+            StoppedAfterFailure = row.Has("stopped_after_failure"),
             ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
             Runs = row.Has("runs")
                 ? row.Objects("runs", run => new PastRun(
@@ -124,6 +125,7 @@ public static class AssignmentRow
             .OptionalNumber("in_sync", item.InSync ? 1 : 0)
             .OptionalNumber("sync_ms", item.SyncMs)
             .OptionalNumber("awaiting_ms", item.AwaitingMs)
+            .OptionalNumber("stopped_after_failure", item.StoppedAfterFailure ? 1 : 0)
             .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
             .Runs(item.Runs)
             .OptionalNumber("release", item.Release)
