@@ -88,6 +88,7 @@ internal sealed class SessionTasks(
                 session.Ended
             ),
             session.Faults.RunWithRestartAsync(TimingFollower.Create(session).Periodic, session.Ended),
+            session.Faults.RunWithRestartAsync(LastLeaderFile.Periodic(session), session.Ended),
             _leaderLoop.RunAsync(session),
             new Notifier(host, session, leader, CommandRunner).RunAsync(),
         ];

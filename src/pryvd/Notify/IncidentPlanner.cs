@@ -24,20 +24,15 @@ internal static class IncidentPlanner
 
     /// <summary>
     /// A new leader records the leaderless period before its election as an incident. It stops trying once that period ended
-    /// longer ago than this.
+    /// longer ago than this. After a power failure of several days, the cluster time needs an hour to catch up.
     /// </summary>
-    private static readonly TimeSpan MaxOutageAge = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxOutageAge = TimeSpan.FromHours(2);
 
-    public static readonly string LeaderOutageKey = LeaderOutage("").Key;
+    public static readonly string LeaderOutageKey = OutageNotice("").Key;
 
     /// <summary>Returns the command that updates the recorded incidents, or null if nothing has changed.</summary>
     /// <param name="leaderless">The period without a leader that ended with this leader's election, or null.</param>
-    public static RecordIncidents? Plan(
-        ClusterState state,
-        AlertTracker tracker,
-        long nowMs,
-        (long SinceMs, long EndedMs)? leaderless = null
-    )
+    public static RecordIncidents? Plan(ClusterState state, AlertTracker tracker, long nowMs, LeaderOutage? leaderless = null)
     {
         var command = new RecordIncidents();
         command.Remove.AddRange(Expired(state, nowMs).Select(incident => incident.Id));
@@ -107,7 +102,7 @@ internal static class IncidentPlanner
     /// Creates the incident for a period in which the cluster had no leader. Returns null if the period is too old or is already
     /// recorded. The period's estimated times vary slightly between calls, so they are not compared exactly.
     /// </summary>
-    private static Incident? ToIncident(ClusterState state, (long SinceMs, long EndedMs) outage, long nowMs)
+    private static Incident? ToIncident(ClusterState state, LeaderOutage outage, long nowMs)
     {
         var middleMs = (outage.SinceMs + outage.EndedMs) / 2;
         if (
@@ -118,15 +113,15 @@ internal static class IncidentPlanner
             return null;
         }
 
-        var notice = LeaderOutage(
-            $"The cluster had no leader from {ClusterTimeText.Format(outage.SinceMs)} to "
-                + $"{ClusterTimeText.Format(outage.EndedMs)}. Nothing could be changed, and instances with automatic failover "
-                + "did not serve."
-        );
-        return Incident.From(notice, outage.SinceMs) with { EndedMs = outage.EndedMs };
+        var period = $"from {ClusterTimeText.Format(outage.SinceMs)} to {ClusterTimeText.Format(outage.EndedMs)}";
+        var text = outage.IncludesRestart
+            ? $"The cluster had no leader {period}. Some or all nodes were down, for example because of a power failure. "
+                + "Instances with automatic failover, and all instances on machines that were off, did not serve."
+            : $"The cluster had no leader {period}. Nothing could be changed, and instances with automatic failover did not serve.";
+        return Incident.From(OutageNotice(text), outage.SinceMs) with { EndedMs = outage.EndedMs };
     }
 
-    private static Notice LeaderOutage(string text) => new(AlertCode.NoLeader, "cluster/leader", text);
+    private static Notice OutageNotice(string text) => new(AlertCode.NoLeader, "cluster/leader", text);
 
     /// <summary>
     /// Returns the incidents to delete. Acknowledged data-loss incidents are deleted last, because their records prevent the same

@@ -24,6 +24,9 @@ public sealed record DataFolder(string Path, string IdentityPath)
     /// </summary>
     public string HomesTimePath => System.IO.Path.Combine(Path, "homes", ".time");
 
+    /// <summary>Path of the file that records when this member last knew of a leader; see <see cref="LastLeaderFile"/>.</summary>
+    public string LastLeaderPath => System.IO.Path.Combine(Path, "last-leader");
+
     public string SnapshotsPath => System.IO.Path.Combine(Path, "snapshots");
 
     public string LocalPath => System.IO.Path.Combine(Path, "local.db");

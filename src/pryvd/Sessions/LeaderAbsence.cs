@@ -1,3 +1,5 @@
+using Pryvd.Model.Alerts;
+
 namespace Pryvd.Sessions;
 
 /// <summary>
@@ -5,7 +7,10 @@ namespace Pryvd.Sessions;
 /// no leader, the cause may be just its own network connection. A period without a leader therefore counts as an outage only if
 /// it ends with an election.
 /// </summary>
-public sealed class LeaderAbsence(TimeProvider clock)
+/// <param name="beforeStartMs">
+/// The cluster time at which this member last knew of a leader before its daemon started, or null if that is unknown.
+/// </param>
+public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null)
 {
     /// <summary>Minimum time without a leader that counts as an outage. Shorter periods are normal during an election.</summary>
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(20);
@@ -106,17 +111,29 @@ public sealed class LeaderAbsence(TimeProvider clock)
     /// no such outage, or if this node is still waiting for the other members' reports.
     /// </summary>
     /// <param name="nowMs">The cluster time.</param>
-    public (long SinceMs, long EndedMs)? FindOutage(long nowMs)
+    public LeaderOutage? FindOutage(long nowMs)
     {
         lock (_lock)
         {
-            if (_led is not { } own || own.Duration < MinDuration || (!_hasSeenLeader && IsRecent(own)))
+            if (_led is not { } own)
             {
                 return null;
             }
 
+            // A member that wins its first election had no leader in the meantime either. Any leader would have recorded that the
+            // member is unreachable, and a member that lacks a committed entry cannot be elected.
             var endedMs = nowMs - (long)clock.GetElapsedTime(own.EndedAt).TotalMilliseconds;
-            return (Math.Max(0, endedMs - (long)own.Duration.TotalMilliseconds), endedMs);
+            if (!_hasSeenLeader && endedMs - beforeStartMs >= (MinDuration + LastLeaderFile.Interval).TotalMilliseconds)
+            {
+                return new LeaderOutage(beforeStartMs.GetValueOrDefault(), endedMs, IncludesRestart: true);
+            }
+
+            if (own.Duration < MinDuration || (!_hasSeenLeader && IsRecent(own)))
+            {
+                return null;
+            }
+
+            return new LeaderOutage(Math.Max(0, endedMs - (long)own.Duration.TotalMilliseconds), endedMs);
         }
     }
 

@@ -42,6 +42,7 @@ public sealed class MemberSession : ClusterSession
     {
         _log = log;
         _versionRaiser = new ClusterVersionRaiser(() => Store.Read().State, ReadIndexAsync, ProposeNowAsync);
+        Absence = new LeaderAbsence(TimeProvider.System, LastLeaderFile.Read(context.Folder, store.Read().State));
         LogIdentity = log.Identity;
         Transport = new PeerTransport(log.Identity, context.Own, Channels, Notices, NameOfNode, context.Clock, context.Logger);
         InitialSettings = store.Read().State.Settings;
@@ -106,7 +107,7 @@ public sealed class MemberSession : ClusterSession
     /// </summary>
     public TimeSpan LedFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _ledSince));
 
-    public LeaderAbsence Absence { get; } = new(TimeProvider.System);
+    public LeaderAbsence Absence { get; }
 
     public override Task LeaderMoved => _leaderMoved.Task;
 

@@ -22,7 +22,7 @@ internal sealed class AlertRig
     private readonly MemoryRecords _records = new();
     private AlertTracker _tracker = new();
     private NotificationScheduler _scheduler = new(NotificationState.Initial("ops"), []);
-    private (long SinceMs, long EndedMs)? _leaderless;
+    private LeaderOutage? _leaderless;
 
     public AlertRig(ClusterState cluster)
     {
@@ -85,7 +85,7 @@ internal sealed class AlertRig
         var sinceMs = NowMs;
         Skip(time);
         ChangeLeader();
-        _leaderless = (sinceMs, NowMs);
+        _leaderless = new LeaderOutage(sinceMs, NowMs);
     }
 
     public void Run(TimeSpan time)

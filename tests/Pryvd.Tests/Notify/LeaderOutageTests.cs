@@ -68,6 +68,43 @@ public sealed class LeaderOutageTests
         Assert.Null(leader.FindOutage(NowMs));
     }
 
+    [Theory]
+    [InlineData(3_600, false, 60L)]
+    [InlineData(3_600, true, null)]
+    [InlineData(30, false, null)]
+    [InlineData(-3_600, false, null)]
+    public void A_leader_reports_the_time_that_it_was_off_unless_it_was_brief_or_another_node_led(
+        int secondsOff,
+        bool hearsLeader,
+        long? minutes
+    )
+    {
+        var member = new LeaderAbsence(_clock, beforeStartMs: NowMs - (secondsOff * 1_000L));
+        if (hearsLeader)
+        {
+            member.OnLeaderHeard();
+        }
+
+        member.OnRoleChanged(leads: true);
+
+        Assert.Equal(
+            minutes,
+            member.FindOutage(NowMs) is { } outage ? (outage.EndedMs - outage.SinceMs + 30_000) / 60_000 : null
+        );
+    }
+
+    [Fact]
+    public void The_time_before_the_start_is_not_reported_again_at_a_later_election()
+    {
+        var member = new LeaderAbsence(_clock, beforeStartMs: NowMs - 3_600_000);
+        member.OnRoleChanged(leads: true);
+        Assert.True(member.FindOutage(NowMs)?.IncludesRestart);
+
+        member.OnRoleChanged(leads: false);
+        member.OnRoleChanged(leads: true);
+        Assert.Null(member.FindOutage(NowMs));
+    }
+
     [Fact]
     public void Each_outage_is_recorded_and_sent_once_although_the_leader_changes()
     {
