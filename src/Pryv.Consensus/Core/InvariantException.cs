@@ -26,7 +26,7 @@ public sealed class InvariantException(string message) : Exception(message)
         }
     }
 
-    /// <summary>An error text that is formatted only if the checked condition is false.</summary>
+    /// <summary>An error message that is formatted only if the assertion fails.</summary>
     [InterpolatedStringHandler]
     public ref struct Otherwise
     {

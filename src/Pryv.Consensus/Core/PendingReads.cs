@@ -3,8 +3,8 @@ using Pryv.Consensus.Quorum;
 namespace Pryv.Consensus.Core;
 
 /// <summary>
-/// The linearizable reads that wait for the leader to confirm its leadership (thesis, section 6.4). Reads that arrive during a
-/// heartbeat round wait for the next round. One round thus confirms any number of reads, without a log write.
+/// Linearizable reads that wait for the leader to confirm its leadership (thesis, section 6.4). One round of heartbeats confirms
+/// any number of reads, without a log write. Reads that arrive during a round wait for the next one.
 /// </summary>
 internal sealed class PendingReads(int limit)
 {
@@ -29,8 +29,8 @@ internal sealed class PendingReads(int limit)
     }
 
     /// <summary>
-    /// Assigns the waiting reads to heartbeat round <paramref name="heartbeatRound"/>, which is sent after this call. Their read
-    /// index is <paramref name="commit"/>.
+    /// Assigns the waiting reads to the next round of heartbeats, <paramref name="heartbeatRound"/>. Their read index is
+    /// <paramref name="commit"/>.
     /// </summary>
     public void Begin(long heartbeatRound, LogIndex commit)
     {
@@ -41,7 +41,7 @@ internal sealed class PendingReads(int limit)
     }
 
     /// <summary>
-    /// Returns the reads whose heartbeat round a quorum has answered. The result is empty if there are none yet.
+    /// Returns the pending reads for which a quorum has confirmed this leader by answering a heartbeat. The result may be empty.
     /// </summary>
     public IReadOnlyList<(MemberId From, long Id, LogIndex Index)> Confirm(JointQuorum quorum, Func<MemberId, long> answered)
     {

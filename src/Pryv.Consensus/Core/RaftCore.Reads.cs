@@ -60,8 +60,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Starts a heartbeat round to confirm the waiting reads. Does nothing while another round is in progress, or while a new
-    /// leader does not know the commit index yet.
+    /// Sends heartbeats to confirm leadership for the waiting reads. Does nothing while a confirmation is in progress, or while a
+    /// new leader does not know the commit index yet.
     /// </summary>
     private void BeginReads()
     {

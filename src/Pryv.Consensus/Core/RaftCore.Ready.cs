@@ -49,9 +49,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the hard state (term, vote and commit index) to persist, if any. A change of only the commit index causes no
-    /// write, because that index is just a hint. The stored commit index never exceeds the last entry already on disk, so that a
-    /// crash cannot leave it pointing to missing entries.
+    /// Returns the term, vote and commit index to persist, or null. The commit index is only a hint, so a change to it alone is
+    /// not written. It is also capped at the last entry on disk, so that a crash cannot leave it pointing to missing entries.
     /// </summary>
     private HardState? TakeHardState(bool withEntries)
     {

@@ -35,8 +35,7 @@ public sealed partial class RaftCore
 
     /// <summary>Starts a Raft member as a follower, using its stored log.</summary>
     /// <param name="self">The member that the log belongs to.</param>
-    /// <param name="options">The timing settings and limits.</param>
-    /// <param name="stored">The entries on disk.</param>
+    /// <param name="stored">The log entries that are stored on disk.</param>
     /// <param name="start">The log position and membership configuration just before the first stored entry.</param>
     /// <param name="configurationEntries">The stored entries that contain membership configurations, in log order.</param>
     /// <param name="hardState">The term, vote and commit index that were last written to disk.</param>
@@ -125,8 +124,9 @@ public sealed partial class RaftCore
     public bool IsStalled { get; set; }
 
     /// <summary>
-    /// Whether this member may start an election: it is a voter and its log is complete. A voter may still do so while its
-    /// removal is uncommitted. Members that lack the removal entry may need its vote to elect any leader (thesis, section 4.2.2).
+    /// Whether this member may start an election. It must be a voter, and must not be installing a snapshot or blocked by a hung
+    /// disk. A voter whose removal is not committed yet still qualifies, because the cluster may otherwise be unable to elect any
+    /// leader (thesis, section 4.2.2).
     /// </summary>
     private bool IsPromotable =>
         !IsInstalling
@@ -177,8 +177,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Maximum number of missed ticks to process at once after the process was paused. The number is too small to trigger an
-    /// election on its own. Queued messages, which may show that the leader is alive, are therefore handled first.
+    /// Maximum number of missed ticks to process at once after the process was paused. It is too small to trigger an election, so
+    /// queued messages from a live leader are handled before one can start.
     /// </summary>
     public int MostTicksAtOnce => Math.Max(1, _options.ElectionTicks / 2);
 

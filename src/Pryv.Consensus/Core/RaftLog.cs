@@ -9,13 +9,13 @@ namespace Pryv.Consensus.Core;
 internal sealed class RaftLog
 {
     /// <summary>
-    /// If the state machine is slow, committed entries that wait to be applied may use this many times the cache size. Further
-    /// entries are read from disk when they are needed.
+    /// Committed entries that wait for a slow state machine may use up to this multiple of the cache size. Further entries are
+    /// read from disk when needed.
     /// </summary>
     private const int LagFactor = 8;
 
     /// <summary>
-    /// Entries that all members already have may use only 1/16 of the cache, because long-lived objects slow down garbage
+    /// Log entries that every member already has may use only 1/16 of the cache, because long-lived objects slow down garbage
     /// collection.
     /// </summary>
     private const int SettledPart = 16;
@@ -145,7 +145,7 @@ internal sealed class RaftLog
     /// <summary>
     /// Records that the entries up to <paramref name="position"/> are on disk, unless they were overwritten in the meantime.
     /// </summary>
-    /// <param name="settled">The log index that all of this member's followers have reached.</param>
+    /// <param name="settled">The log index that all followers have reached.</param>
     public void Persisted(LogPosition position, LogIndex settled)
     {
         if (position.Index > Durable && Matches(position))

@@ -15,9 +15,9 @@ public sealed record RaftOptions
     public int ElectionTicks { get; init; } = 30;
 
     /// <summary>
-    /// Number of ticks after startup until a member without a leader requests pre-votes, plus a random delay of up to
-    /// <see cref="ElectionTicks"/>. A cluster's only voter does not wait. A short delay lets a stopped cluster resume sooner, and
-    /// is safe because pre-votes do not disrupt a working leader. If null, the normal election timeout applies.
+    /// Ticks after startup until a member without a leader requests pre-votes. A random delay of up to
+    /// <see cref="ElectionTicks"/> is added, and a sole voter does not wait at all. A short delay restarts a cluster sooner, and
+    /// is safe because pre-votes do not disrupt a working leader. If null, the election timeout applies.
     /// </summary>
     public int? StartTicks { get; init; }
 
@@ -28,10 +28,10 @@ public sealed record RaftOptions
     public int MaxInflightMessages { get; init; } = 64;
 
     /// <summary>
-    /// Batches with fewer entries than this are delayed while the follower has not answered a message sent in the same tick.
-    /// Entries that arrive meanwhile then share one message, one flush and one reply. Without batching, small messages would use
-    /// most of the CPU time. Likewise, a new commit index waits up to two ticks to be sent with entries, unless the follower
-    /// needs it for a read. 0 disables the delay.
+    /// A batch with fewer entries than this is delayed until the follower has answered the message sent earlier in the same tick.
+    /// Entries that arrive in the meantime then share one message, flush and reply, which saves most of the CPU time. A new
+    /// commit index also waits up to two ticks to be sent together with entries, unless the follower needs it for a read. 0
+    /// disables both delays.
     /// </summary>
     public int GatherEntries { get; init; }
 

@@ -189,8 +189,8 @@ public sealed class DurableLog : IEntryReader, IDisposable
     }
 
     /// <summary>
-    /// Gives the log a new identity for a forced recovery. Keeps all entries, and appends a configuration entry with the term of
-    /// <paramref name="hardState"/>. The change is atomic, and is durable when this method returns.
+    /// Gives the log a new identity when the cluster is forcibly recovered. Keeps all entries and appends a configuration entry
+    /// with the term of <paramref name="hardState"/>. The change is atomic, and on disk when this method returns.
     /// </summary>
     public void Rebase(LogIdentity identity, HardState hardState, ReadOnlyMemory<byte> configuration)
     {
@@ -254,8 +254,8 @@ public sealed class DurableLog : IEntryReader, IDisposable
     }
 
     /// <summary>
-    /// Adds a completed append, which ends at offset <paramref name="end"/>, to the in-memory index. If the append started a new
-    /// segment, adds that segment first.
+    /// Adds the entries of a completed write to the in-memory index. The write ends at offset <paramref name="end"/>. If it
+    /// started a new segment, that segment is added first.
     /// </summary>
     private void TakeIn(Segment? begun, int end, HardState? hardState, IReadOnlyList<Entry> entries)
     {

@@ -17,14 +17,15 @@ internal static class Errno
     private const int ReadOnlyFileSystem = 30;
     private const int QuotaExceeded = 122;
 
-    /// <summary>The exception for a call that just failed.</summary>
+    /// <summary>Creates the exception for the system call that just failed.</summary>
     public static DiskException Last(string what) => Failure(what, Marshal.GetLastPInvokeError());
 
     public static DiskException Failure(string what, int error) =>
         new($"{what} failed: {Words(error)}") { IsFull = error is NoSpace or QuotaExceeded };
 
     /// <summary>
-    /// Like <see cref="Failure"/>, but for creating a file. A full disk gives an exception that allows a later retry.
+    /// Like <see cref="Failure"/>, but for an error while creating a file. If the disk is full, the exception type tells the
+    /// caller that it can retry later.
     /// </summary>
     public static DiskException NotMade(string what, int error) =>
         error switch

@@ -9,7 +9,9 @@ public interface IEntryReader
     /// <summary>Index of the last stored entry. For an empty log, the index just before <c>First</c>.</summary>
     LogIndex Last { get; }
 
-    /// <summary>The term of an entry in [First - 1, Last].</summary>
+    /// <summary>
+    /// Returns the Raft term of the entry at this index. The index must be between First - 1 and Last, inclusive.
+    /// </summary>
     Term TermAt(LogIndex index);
 
     /// <summary>

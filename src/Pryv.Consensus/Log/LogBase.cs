@@ -5,9 +5,7 @@ namespace Pryv.Consensus.Log;
 /// configuration at that position.
 /// </summary>
 /// <param name="Position">Index and term of the last entry that was removed from the log, or zero if none was removed.</param>
-/// <param name="Configuration">
-/// The encoded membership configuration at the log's starting position, or empty if there is none yet.
-/// </param>
+/// <param name="Configuration">The encoded Raft membership at the start of the log, or empty if there is none yet.</param>
 public sealed record LogBase(LogPosition Position, ReadOnlyMemory<byte> Configuration)
 {
     public static readonly LogBase Empty = new(LogPosition.Zero, ReadOnlyMemory<byte>.Empty);

@@ -79,8 +79,8 @@ internal sealed class LogRecovery(SegmentFolder folder)
     }
 
     /// <summary>
-    /// Finds the segment that begins the log, which is the first one with the lowest starting index. Any segments before it are
-    /// left over from an interrupted compaction.
+    /// Finds the segment that begins the log: the first of those with the lowest start index. Any segments before it are left
+    /// over from an interrupted compaction.
     /// </summary>
     private static int IndexOfBegin(List<Segment> segments)
     {
@@ -150,8 +150,8 @@ internal sealed class LogRecovery(SegmentFolder folder)
             : header.Identity == before;
 
     /// <summary>
-    /// Whether a segment's header continues the hard state of the previous segment. The commit index may differ, because
-    /// compaction raises it without writing a record.
+    /// Whether the term and vote in a segment's header are consistent with the previous segment. The commit index is not
+    /// compared, because compaction raises it without writing a record.
     /// </summary>
     private static bool HardStateContinues(HardState before, SegmentHeader header) =>
         header.Kind == SegmentKind.Rebase

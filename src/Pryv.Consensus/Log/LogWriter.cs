@@ -40,9 +40,8 @@ internal sealed class LogWriter(SegmentFolder folder, LogOptions options, long l
     }
 
     /// <summary>
-    /// Creates a segment that contains its first append, and makes it durable. Earlier segments are flushed first, so that only
-    /// the last segment can end with an incomplete write. The file gets its final name only after the append is written, so it
-    /// never appears without that data.
+    /// Creates a new log segment with its first entries, and flushes it. Earlier segments are flushed first, so that only the
+    /// last segment can end with an incomplete write. The file gets its final name only after the entries are written.
     /// </summary>
     public Segment Begin(
         SegmentKind kind,

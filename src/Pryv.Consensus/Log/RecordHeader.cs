@@ -10,8 +10,7 @@ namespace Pryv.Consensus.Log;
 /// Sequence number of the append that wrote the record. An append is replayed either completely or not at all.
 /// </param>
 /// <param name="Behind">
-/// This record's append number minus the number of the last append that had been flushed when the record was written. The value
-/// is at least 1.
+/// How many appends this record is ahead of the last flushed append, at the time of writing. At least 1.
 /// </param>
 /// <param name="Index">The log index of the entry, or the commit index for a hard state record.</param>
 /// <param name="Length">Bytes of the payload without its padding.</param>
@@ -30,7 +29,7 @@ internal readonly record struct RecordHeader(
     private const int Alignment = 8;
     private const byte EndsGroupFlag = 1;
 
-    /// <summary>The number of the last append that had been flushed when this record was written.</summary>
+    /// <summary>The sequence number of the last append that was already on disk when this record was written.</summary>
     public long Flushed => Group - Behind;
 
     public int RecordSize => SizeOf(Length);

@@ -39,7 +39,7 @@ internal sealed class SegmentFolder(IDisk disk, SpareSegment? spare = null)
         return new Segment(file, header);
     }
 
-    /// <summary>Adds a prepared segment to the log. The file is flushed first and then renamed to its final name.</summary>
+    /// <summary>Flushes a new segment file and renames it to its final name, which adds it to the log.</summary>
     public Segment Publish(Segment prepared)
     {
         var sequence = prepared.Header.Sequence;

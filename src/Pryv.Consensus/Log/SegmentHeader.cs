@@ -1,7 +1,7 @@
 namespace Pryv.Consensus.Log;
 
 /// <summary>
-/// The header of a segment file. It contains everything that is needed for this segment to become the first segment of the log.
+/// The header of a log segment file. It holds everything needed to read the log from here once earlier segments are deleted.
 /// </summary>
 /// <param name="Sequence">The segment's sequence number within the log. Numbers start at 1 and are never reused.</param>
 /// <param name="FirstGroup">Sequence number of the first append that is written to the segment.</param>
@@ -29,15 +29,13 @@ internal sealed record SegmentHeader(
 internal enum SegmentKind : byte
 {
     /// <summary>
-    /// The segment continues the previous segment. Any previous entries after its starting position are discarded.
+    /// The segment continues the log of the previous segment. Where the two overlap, the older entries are discarded.
     /// </summary>
     Continue = 1,
 
     /// <summary>The segment begins a new log. All earlier segments are obsolete.</summary>
     Start = 2,
 
-    /// <summary>
-    /// Like <see cref="Continue"/>, but the log gets a new identity with a higher epoch after a forced recovery.
-    /// </summary>
+    /// <summary>Like <see cref="Continue"/>, but after a forced cluster recovery, which gives the log a higher epoch.</summary>
     Rebase = 3,
 }

@@ -29,7 +29,7 @@ internal sealed class SegmentReplay
         }
     }
 
-    /// <summary>Sequence number of the append that follows the last replayed append.</summary>
+    /// <summary>Sequence number of the next append after those that were replayed.</summary>
     public long NextGroup => _segment.Header.FirstGroup + _groupStarts.Count;
 
     public void Run()
@@ -46,8 +46,8 @@ internal sealed class SegmentReplay
     }
 
     /// <summary>
-    /// Checks that a segment other than the last one contains all its appends, because it was flushed before the next segment was
-    /// created. Any data after those appends is left over from a discarded write and is allowed.
+    /// Checks that no write is missing from a segment that is not the last one. None may be missing, because the segment was
+    /// flushed before the next one was created. Leftover bytes from a discarded write are allowed at the end.
     /// </summary>
     /// <param name="following">Sequence number of the first append in the next segment.</param>
     public void RequireCleanEnd(long following)
@@ -83,9 +83,9 @@ internal sealed class SegmentReplay
     }
 
     /// <summary>
-    /// Checks that the segment contains its first append, which is flushed before the file gets its final name. The append is
-    /// required, because the segment may discard earlier entries that only this append replaces. A segment that begins a log may
-    /// be empty.
+    /// Checks that the segment contains its first append. That append is flushed before the file gets its final name, so it is
+    /// missing only if the file is damaged. Without it, entries that the segment replaces would be lost. Only a segment that
+    /// begins a log may be empty.
     /// </summary>
     private void RequireFirstGroup()
     {
@@ -126,8 +126,8 @@ internal sealed class SegmentReplay
     }
 
     /// <summary>
-    /// Skips zero bytes to find the next offset at which a record could start. Most of a segment is often zeros, but the last
-    /// bytes of a record header never are.
+    /// Skips zero bytes and returns the next offset at which a record could start. Most of a segment is often zeros, and a record
+    /// header never ends in zeros.
     /// </summary>
     private int FirstPossible(int offset)
     {
@@ -143,9 +143,9 @@ internal sealed class SegmentReplay
         {
             if (record.Header.Group < NextGroup)
             {
-                // This record is left over from an incomplete append whose number has since been reused. An earlier recovery
-                // overwrote the record with zeros, but its flush failed. The next recovery saw the zeros in the page cache,
-                // although they never reached the disk.
+                // This is a stale record from an incomplete append. A recovery overwrote it with zeros, but the flush failed. The
+                // next recovery saw the zeros in the page cache and reused the append's number, although the record was still on
+                // disk.
                 return false;
             }
 

@@ -26,12 +26,14 @@ internal sealed class SpareSegment(IDisk disk, long size)
         }
         catch (NoRoomException)
         {
-            // The disk is full. The next segment that is no longer needed will become the spare file.
+            // The disk is full, so the spare file cannot be created now. The next obsolete log segment will be reused as the
+            // spare file.
         }
     }
 
     /// <summary>
-    /// Renames the spare file and fills it with zeros. Returns null if there is no spare file of the requested size.
+    /// Takes the preallocated spare file for use as a log file: renames it and fills it with zeros. Returns null if there is no
+    /// spare file of this size.
     /// </summary>
     public IDiskFile? Use(string name, long bytes)
     {

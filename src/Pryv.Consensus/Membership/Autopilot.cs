@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace Pryv.Consensus.Membership;
 
 /// <summary>
-/// Decides which Raft members are voters. A single voter grows directly to three once two learners (non-voting members) are
-/// ready; two voters exist only on request. A dead voter is replaced by a ready learner. The number of voters never shrinks
-/// automatically, but if one of three voters is removed, one voter and one learner remain.
+/// Decides which Raft members are voters. A single voter grows straight to three once two non-voting members are ready; two
+/// voters exist only on request. A ready non-voter replaces a dead voter. The number of voters never shrinks by itself, but
+/// removing one of three leaves one voter and one non-voter.
 /// </summary>
 public static class Autopilot
 {
@@ -71,9 +71,9 @@ public static class Autopilot
     }
 
     /// <summary>
-    /// Returns the membership change that adds a node again, with a new member id, after it has lost its log. If its old member
-    /// is a voter, that member stays until the new one has caught up, to avoid an even number of voters. This is harmless,
-    /// because the old member can no longer cast votes.
+    /// Returns the membership change that re-adds a node under a new member id after it lost its log. If the old id is a voter,
+    /// it stays until the new one has caught up, which keeps the number of voters odd. That is safe, because the old id can no
+    /// longer vote.
     /// </summary>
     public static AutopilotDecision Replace(Configuration configuration, Member newcomer)
     {
@@ -197,7 +197,7 @@ public static class Autopilot
 /// <summary>A membership change and the reason for it.</summary>
 public sealed record AutopilotDecision(IReadOnlyCollection<MemberChange> Changes, string Reason);
 
-/// <summary>The settings for automatic voter management (autopilot), supplied by the application.</summary>
+/// <summary>The settings that control how voters are added and replaced automatically. The application supplies them.</summary>
 public sealed record AutopilotPolicy
 {
     /// <summary>The desired number of voters once the cluster has enough members: 3 or 5.</summary>

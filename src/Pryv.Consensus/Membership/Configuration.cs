@@ -11,8 +11,8 @@ namespace Pryv.Consensus.Membership;
 public sealed class Configuration
 {
     /// <summary>
-    /// Maximum number of Raft members. The daemon adds at most nine automatically (<see cref="Observers.TreeShape.Members"/>).
-    /// The rest are for members that operators request, and for the old member ids of nodes that have rejoined.
+    /// Maximum number of Raft members. The daemon itself adds at most nine (<see cref="Observers.TreeShape.Members"/>). The rest
+    /// is room for members that operators request and for the old ids of rejoined nodes.
     /// </summary>
     public const int MaxMembers = 32;
 

@@ -4,7 +4,6 @@ namespace Pryv.Consensus.Membership;
 /// <param name="Id">The member id. A node gets a new member id whenever it starts a new log.</param>
 /// <param name="Node">The node's id, which stays the same even if the node gets a new member id.</param>
 /// <param name="Address">The address (host:port) at which other nodes reach the member.</param>
-/// <param name="Role">The member's current role.</param>
 /// <param name="Wanted">The role that the member should eventually have.</param>
 public sealed record Member(MemberId Id, string Node, string Address, MemberRole Role, WantedRole Wanted = WantedRole.Auto)
 {

@@ -9,12 +9,12 @@ public static class TreeShape
     /// </summary>
     public const int Members = 9;
 
-    /// <summary>Maximum number of observer nodes that may replicate from one node.</summary>
+    /// <summary>Maximum number of nodes that may replicate the cluster state from one node.</summary>
     public const int MaxChildren = 32;
 
     /// <summary>
-    /// The planned number of observers per upstream node. This is half the maximum, so that other nodes can take over the
-    /// observers of a failed node.
+    /// The target number of non-voting nodes (observers) that replicate from one node. This is half the maximum, so that the
+    /// others can take over if one such node fails.
     /// </summary>
     public const int PlannedChildren = 16;
 
@@ -25,8 +25,8 @@ public static class TreeShape
     public const int LeaderChildren = 4;
 
     /// <summary>
-    /// In a datacenter without Raft members, this many observers replicate from other datacenters. The remaining observers
-    /// replicate locally from them.
+    /// In a datacenter without Raft members, this many nodes replicate from another datacenter. The other nodes there replicate
+    /// from them.
     /// </summary>
     public const int RemoteRoots = 2;
 
@@ -36,8 +36,8 @@ public static class TreeShape
     public static int Capacity(bool leads, int members) => leads && members > 1 ? LeaderChildren : MaxChildren;
 
     /// <summary>
-    /// Returns how many observers replicate directly from Raft members. The number does not depend on which member is the leader,
-    /// so that a leader change does not rearrange the replication tree.
+    /// Returns how many observer nodes replicate directly from Raft members. The number is the same whichever member leads, so
+    /// that no observer has to switch after an election.
     /// </summary>
     public static int TopWidth(int membersInZone) =>
         membersInZone switch
@@ -48,8 +48,8 @@ public static class TreeShape
         };
 
     /// <summary>
-    /// Returns the level in the replication tree of the observer with the given rank. Also returns the ranks at which this level
-    /// and the level above it start. Level 0 replicates directly from Raft members.
+    /// Returns the level of the replication tree that contains the observer at the given position (rank). Also returns the first
+    /// rank of that level and of the level above. Level 0 replicates directly from Raft members.
     /// </summary>
     public static (int Level, int First, int FirstAbove) LevelOf(int rank, int topWidth)
     {

@@ -1,10 +1,9 @@
 namespace Pryv.Consensus.Observers;
 
 /// <summary>
-/// Lists the nodes from which an observer may replicate, best first. A datacenter's observers are sorted by id and arranged like
-/// a heap: the first level replicates from Raft members, and each further level from the level above. An observer uses only Raft
-/// members and observers with a lower id. Ids never change, so no cycle can form even if observers have different node lists.
-/// With the same list, each hop goes up a level, so the path to a member is short.
+/// Lists the nodes from which an observer may replicate, best first. In each datacenter, the observers are sorted by id and form
+/// a tree below the Raft members. An observer uses only Raft members and observers with a lower id, so no cycle can form even if
+/// nodes have different lists. With the same list, each hop goes up one level, which keeps paths short.
 /// </summary>
 public static class UpstreamPlan
 {
@@ -17,7 +16,7 @@ public static class UpstreamPlan
     private const int MaxOfLevel = 8;
 
     /// <param name="self">The id of the observer that needs an upstream node.</param>
-    /// <param name="zone">The observer's datacenter.</param>
+    /// <param name="zone">The datacenter of the node that is looking for a node to replicate from.</param>
     /// <param name="nodes">
     /// All nodes that could serve as an upstream, according to the observer's copy of the cluster state.
     /// </param>
@@ -49,8 +48,8 @@ public static class UpstreamPlan
     public static bool Precedes(string upstream, string observer) => string.CompareOrdinal(upstream, observer) < 0;
 
     /// <summary>
-    /// Returns the observers on higher levels of the replication tree, starting with the planned upstream node. Empty for an
-    /// observer on the top level.
+    /// Returns the observers that are closer to the Raft members than this one, starting with its preferred source. Empty if this
+    /// observer replicates directly from a member.
     /// </summary>
     private static IEnumerable<TreeNode> Above(string self, List<TreeNode> peers, int top)
     {
@@ -68,7 +67,7 @@ public static class UpstreamPlan
     }
 
     /// <summary>
-    /// Ranks a Raft member as an upstream node. Members in the same datacenter come first. Within the local and the remote group,
+    /// Ranks a Raft member as a source to replicate from; lower is better. Members in the same datacenter come first. On a tie
     /// the leader comes last, because it has other work.
     /// </summary>
     private static int Distance(TreeNode member, string zone, string? leader) =>

@@ -3,7 +3,7 @@ using Pryv.Consensus.Membership;
 
 namespace Pryv.Consensus.Replication;
 
-/// <summary>Tracks how long each member has been caught up with the leader, as input for automatic voter management.</summary>
+/// <summary>Tracks how long each member has been caught up with the leader. Used to choose voters automatically.</summary>
 internal sealed class MemberWatch
 {
     private readonly Dictionary<MemberId, MemberView> _views = [];

@@ -27,8 +27,8 @@ internal sealed class PendingProposals
     }
 
     /// <summary>
-    /// Reports an unknown outcome for proposals from terms in which this member is no longer the leader. The next leader may
-    /// either commit or overwrite these proposals.
+    /// Reports an unknown outcome for proposals made in terms that this member no longer leads. The next leader may commit or
+    /// overwrite them.
     /// </summary>
     public IEnumerable<ReplicaEffect> Lose(Term? led)
     {

@@ -163,7 +163,7 @@ public sealed partial class Replica
             _effects.Add(write);
         }
 
-        // Entries are applied only after the log write has been requested, because the write takes longer and other members wait
+        // Request the log write first and apply entries afterwards. The write takes longer, and other Raft members are waiting
         // for it.
         _effects.AddRange(_applies);
         _applies.Clear();

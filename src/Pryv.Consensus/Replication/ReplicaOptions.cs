@@ -17,8 +17,8 @@ public sealed record ReplicaOptions
     public long CheckpointBytes { get; init; } = 64 << 20;
 
     /// <summary>
-    /// Number of applied entries that stay in the log for lagging members, regardless of their size. With a much lower number, a
-    /// member could need a new snapshot as soon as it has received one.
+    /// Number of applied entries, of any size, that stay in the log for lagging members. With far fewer, a member could need a
+    /// new snapshot right after receiving one.
     /// </summary>
     public int KeepEntries { get; init; } = 20_000;
 

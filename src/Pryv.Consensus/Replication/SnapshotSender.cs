@@ -29,7 +29,8 @@ internal sealed class SnapshotSender(MemberId to, SnapshotMeta snapshot, bool wa
     public bool IsGivenUp => _retries > MaxRetries;
 
     /// <summary>
-    /// Whether the log must retain all entries after this snapshot. Entries are not retained for a member that does not reply.
+    /// Whether the log must keep all entries after this snapshot, so that the receiving member can catch up. False if that member
+    /// does not reply.
     /// </summary>
     public bool PinsLog => _retries < PinnedRetries && (HasAnswered || !wasGivenUp);
 

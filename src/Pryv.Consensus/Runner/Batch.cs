@@ -36,7 +36,6 @@ public static class Batch
         }
     }
 
-    /// <summary>Ends the batch when disposed.</summary>
     public readonly ref struct Scope(bool isOutermost)
     {
         public void Dispose()

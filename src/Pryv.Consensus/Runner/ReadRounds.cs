@@ -16,7 +16,7 @@ namespace Pryv.Consensus.Runner;
 /// leadership now.
 /// </param>
 /// <param name="patience">
-/// How long after a reply the next read index request may wait for more reads to arrive. The default is 4 ms.
+/// How long to collect more reads after a reply, before the next read index request is sent. The default is 4 ms.
 /// </param>
 public sealed class ReadRounds(Func<Task<LogIndex?>> ask, TimeSpan? patience = null)
 {
@@ -32,7 +32,7 @@ public sealed class ReadRounds(Func<Task<LogIndex?>> ask, TimeSpan? patience = n
     private long _answeredAt;
     private TaskCompletionSource? _allAreBack;
 
-    /// <summary>Returns the read index from a request that is sent to the leader after this call.</summary>
+    /// <summary>Asks the leader for the read index. A request that is already in flight is never reused.</summary>
     public Task<LogIndex?> NextAsync()
     {
         lock (_gate)

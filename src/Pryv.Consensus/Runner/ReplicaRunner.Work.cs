@@ -12,7 +12,7 @@ public sealed partial class ReplicaRunner
     private static readonly TimeSpan RoomPause = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A compaction that removes nothing. It is queued only to make the log thread retry its pending writes after the disk was
+    /// A log compaction request that removes nothing. Queuing it makes the log thread retry its pending writes after the disk was
     /// full.
     /// </summary>
     private static readonly ReplicaEffect LookAgain = new ReplicaEffect.Compact(LogIndex.Zero);
@@ -62,8 +62,8 @@ public sealed partial class ReplicaRunner
     }
 
     /// <summary>
-    /// Carries out an operation on the log. If the disk is full, this operation and all later ones wait, except compactions,
-    /// which free space. Waiting writes are not acknowledged, so other members see the same behavior as with a hung disk.
+    /// Carries out an operation on the log. If the disk is full, this and all later operations wait, except compactions, which
+    /// free space. Waiting writes are not acknowledged, so to other members this looks like a hung disk.
     /// </summary>
     private void OnLogWork(ReplicaEffect effect)
     {

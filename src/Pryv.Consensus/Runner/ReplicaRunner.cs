@@ -179,7 +179,8 @@ public sealed partial class ReplicaRunner : IDisposable
     }
 
     /// <summary>
-    /// Sends a request with a new token to the replica's thread. The reply carries the same token; see <see cref="Answer"/>.
+    /// Sends a request to the replica's thread and waits for the reply. A unique token links the reply to the request; see
+    /// <see cref="Answer"/>.
     /// </summary>
     private Task<ProposalResult> Ask(Func<long, ReplicaEvent> question)
     {
@@ -296,8 +297,8 @@ public sealed partial class ReplicaRunner : IDisposable
 
     private void UpdateTransport()
     {
-        // The whole configuration is compared instead of its log index, because two leaders may have written different
-        // configurations at the same index.
+        // Compare the whole configuration, not its log index, because two leaders may have written different configurations at
+        // the same index.
         _carriedFor = _status.Configuration;
         _transport.Update(_carriedFor);
     }

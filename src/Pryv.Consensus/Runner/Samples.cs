@@ -31,14 +31,14 @@ public sealed class Samples(int capacity = 512)
     }
 
     /// <summary>
-    /// Returns the sustained 99th percentile in milliseconds, or 0 if there are too few samples. Takes the slowest sample from
-    /// each recent block of 100, and returns the smallest of these. A brief load spike therefore has no effect.
+    /// Returns the sustained 99th percentile in milliseconds, or 0 if there are too few samples. Recent samples are split into
+    /// blocks of 100, and the lowest of the blocks' maximums is returned. A brief load spike therefore has no effect.
     /// </summary>
     public double Lasting()
     {
         lock (_gate)
         {
-            // The current block of 100 samples is ignored until it is full.
+            // Samples are grouped in blocks of 100. The current block is ignored until it is full.
             return _count < Fewest * Hundreds
                 ? 0
                 : _slowest.Where((_, hundred) => _count % Fewest == 0 || hundred != _count / Fewest % Hundreds).Min();

@@ -23,7 +23,7 @@ internal sealed class WriteTimes(Samples samples)
         }
     }
 
-    /// <param name="token">Identifies the write. The call is ignored unless this write is being measured.</param>
+    /// <param name="token">Identifies the write. The call is ignored unless this is the write being timed.</param>
     /// <param name="isDone">
     /// Whether the write succeeded. Rejected writes are not recorded, because their latency is not representative.
     /// </param>

@@ -5,7 +5,6 @@ using System.Text;
 namespace Pryv.Consensus.Wire;
 
 /// <summary>Writes little-endian integers and length-prefixed bytes.</summary>
-/// <param name="buffer">The output buffer.</param>
 internal readonly struct WireWriter(ArrayBufferWriter<byte> buffer)
 {
     public void Byte(byte value)

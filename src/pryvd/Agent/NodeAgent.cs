@@ -25,8 +25,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent;
 
 /// <summary>
-/// The agent that runs this node's instances. The agent lives as long as the daemon. It starts a new event loop (runner) each
-/// time the node becomes a cluster member or an observer. Only one runner is active at a time.
+/// Runs this node's instances, for as long as the daemon runs. A new event loop is started each time the node becomes active in a
+/// cluster. Only one loop runs at a time.
 /// </summary>
 internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images)
     : IWorkloads,
@@ -70,8 +70,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public required Func<AgentContext, LocalStore, CancellationToken, Task> Operations { get; init; }
 
     /// <summary>
-    /// Opens the backup repository. Returns an error message, or an empty string on success. The context is null while the node
-    /// is not active in a cluster.
+    /// Checks that the backup repository can be opened. Returns an error message, or an empty string on success. The first
+    /// argument is null while the node is not active in a cluster.
     /// </summary>
     public required Func<AgentContext?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
 
@@ -302,8 +302,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     }
 
     /// <summary>
-    /// Builds the agent's description of this node. Each call generates a new random id. The id is needed because the sequence
-    /// numbers of the agent's reports to the leader restart in each cluster session.
+    /// Builds the description of this node, with a new random id on each call. The id is needed because report sequence numbers
+    /// restart whenever the node reconnects to its cluster.
     /// </summary>
     private AgentSelf Self(ClusterSession session) =>
         new(

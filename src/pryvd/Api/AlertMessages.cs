@@ -26,7 +26,7 @@ internal static class AlertMessages
             Loss = notice.Code.IsLoss,
         };
 
-    /// <summary>Returns null if this release does not know the incident's code.</summary>
+    /// <summary>Returns null if this pryvd version does not know the incident's code.</summary>
     public static Need? ToProto(Incident incident)
     {
         if (incident.ToNotice() is not { } notice)

@@ -8,8 +8,8 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Computes the changes that an apply request made. If the request was retried after a leader failure, the cluster state may have
-/// contained the changes before the retry arrived. In that case, the changes are reconstructed from the event history.
+/// Computes the changes that an apply request made. If the request is a retry after a leader failure, the first attempt may
+/// already have made them. They are then reconstructed from the event history.
 /// </summary>
 internal static class AppliedDiffs
 {
@@ -30,8 +30,8 @@ internal static class AppliedDiffs
             return ComponentRequests.Diffs(before.State, specs);
         }
 
-        // A command produces consecutive events, and at most one event per component spec. Reading as many events as there are
-        // specs is therefore enough.
+        // The events of one command are consecutive, with at most one per component. So it is enough to read as many events as
+        // there are components in the request.
         var events = now.EventsAfter(since, ComponentSubject(""), specs.Count)
             .Events.Where(item => item.Position.Index == index)
             .ToDictionary(item => item.Subject, StringComparer.Ordinal);

@@ -32,8 +32,8 @@ internal static class Caller
         private Actor _actor = new("", (int)peer.Uid, peer.Pid);
 
         /// <summary>
-        /// Returns the caller's identity (Actor) with the given node name. The object is cached, because a node's name changes
-        /// only once.
+        /// Returns the caller's identity, including the given node name. The result is cached, because a node's name changes only
+        /// once.
         /// </summary>
         public Actor On(string node)
         {

@@ -138,7 +138,9 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     /// <summary>
     /// Describes the data that remains on this node after it leaves the cluster. Leaving never deletes instance data.
     /// </summary>
-    /// <param name="archivePath">The result of <see cref="LeaveFlow.WipeAsync"/>.</param>
+    /// <param name="archivePath">
+    /// The folder to which the node's log and state were moved, as returned by <see cref="LeaveFlow.WipeAsync"/>, or null.
+    /// </param>
     private string DescribeRemainingData(bool purge, string? archivePath)
     {
         var homes = new AgentPaths(Path.GetFullPath(host.Folder.Path)).Homes;

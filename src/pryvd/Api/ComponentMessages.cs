@@ -5,7 +5,6 @@ using Pryvd.Specs;
 
 namespace Pryvd.Api;
 
-/// <summary>Converts components, instances and diffs to API messages.</summary>
 internal static class ComponentMessages
 {
     /// <summary>
@@ -44,8 +43,7 @@ internal static class ComponentMessages
 
     private static Pryv.V1.ComponentUpdate? UpdateOf(ClusterState state, Component component)
     {
-        // Includes the derived components in the update status. They run the component's programs on additional nodes and are
-        // updated too.
+        // Include the generated components that run this component's programs on additional nodes, because they are updated too.
         var stories = state.Running.WithDerived(component).Select(item => UpdateProgress.From(state, item)).ToList();
         var story = stories.Find(item => item.Phase is not (UpdatePhase.None or UpdatePhase.RolledBack)) ?? stories[0];
         return story == UpdateProgress.None
@@ -250,8 +248,8 @@ internal static class ComponentMessages
     }
 
     /// <summary>
-    /// Returns the instances that the component should have. For a component that runs on every node, the result is approximate.
-    /// Its placement may depend on node tags that only the leader knows.
+    /// Returns the instances that the component should have. The result is approximate for a component that runs on every node,
+    /// because only the leader knows all node tags.
     /// </summary>
     private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) =>
         !component.Spec.OnEachNode

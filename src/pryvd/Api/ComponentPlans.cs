@@ -162,8 +162,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     }
 
     /// <summary>
-    /// Whether to show the hint that a component may not need a lease. The hint applies to proxies and to components with routes.
-    /// It is shown only for the change that first gives the component a lease.
+    /// Whether to tell the operator that the component may not need a lease. The hint is for proxies and components with routes.
+    /// It is shown only when the component first gets a lease.
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
@@ -264,8 +264,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     }
 
     /// <summary>
-    /// Returns the cluster state as it would be after updating the derived components to match the spec. A derived component runs
-    /// extra copies of one of the component's programs on other nodes.
+    /// Returns a copy of the cluster state in which the spec's helper components are up to date. A helper component, such as
+    /// shop.web, runs extra copies of one program on other nodes.
     /// </summary>
     private static ClusterState WithDerived(ClusterState state, Model.Components.ComponentSpec spec)
     {

@@ -35,8 +35,8 @@ internal sealed class ComponentService(
     private readonly RestartCounts _restarts = new(host, leader);
 
     /// <summary>
-    /// Registers the leader-side write handlers. The leader's background tasks register the planner's handlers (PlanComponents,
-    /// PlanInstanceMoves, ExplainInstance, GetReplicas and GetRestarts).
+    /// Registers the write handlers that run on the leader. The handlers that need the planner are registered by the leader's
+    /// background tasks: PlanComponents, PlanInstanceMoves, ExplainInstance, GetReplicas and GetRestarts.
     /// </summary>
     public void Register()
     {

@@ -5,7 +5,6 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Api;
 
-/// <summary>Converts DataCopy records to and from protobuf messages.</summary>
 internal static class CopyMessages
 {
     public static CopyInfo ToProto(DataCopy copy)

@@ -186,7 +186,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             _ => throw Errors.Conflict($"Several copies have the id {id}, so nothing was changed."),
         };
 
-    /// <summary>Returns the assignment of the instance's primary replica, into which the data is restored.</summary>
+    /// <summary>Returns the assignment of the instance's primary replica. The data is restored into that replica.</summary>
     private static Assignment RestoreTarget(ClusterState state, InstanceId instance)
     {
         var target = BackupJob.SourceAssignment(state, instance)

@@ -12,8 +12,8 @@ internal static class DataProtectionAlerts
     private const int MaxListedNames = 5;
 
     /// <summary>
-    /// How long the data loss alert stays active after a failover. The leader also records the loss as an incident, which remains
-    /// until an operator acknowledges it. No incident is recorded while any node runs version 0.4.
+    /// How long the data loss alert stays active after a failover. The loss is also recorded as an incident that stays open until
+    /// acknowledged, unless a node still runs version 0.4.
     /// </summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 

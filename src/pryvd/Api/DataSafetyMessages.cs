@@ -10,7 +10,9 @@ namespace Pryvd.Api;
 /// <summary>Summarizes which copies of a component's data exist, and what would be lost if a machine died now.</summary>
 internal static class DataSafetyMessages
 {
-    /// <summary>Ranks the kinds of data protection from worst to best. Standbys and backups are compared by age.</summary>
+    /// <summary>
+    /// Ranks the kinds of data protection from worst to best. A standby copy and a backup rank equally, so their age decides.
+    /// </summary>
     private static readonly Dictionary<string, int> Ranks = new()
     {
         ["none"] = 0,

@@ -88,7 +88,9 @@ internal static class EventFeed
         }
     }
 
-    /// <summary>Waits until this node has applied the log index. Throws if the node's cluster session ends first.</summary>
+    /// <summary>
+    /// Waits until this node has applied the log index. Throws if the node stops taking part in the cluster first.
+    /// </summary>
     public static async Task WaitForIndexAsync(ClusterSession session, LogIndex index, CancellationToken cancel)
     {
         var more = session.Store.WaitAppliedAsync(index, cancel);

@@ -52,9 +52,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
             Cause = item.Cause,
         };
 
-    /// <summary>
-    /// Returns the last path segment of the name of the changed object. For a variable, this segment is the key.
-    /// </summary>
+    /// <summary>Returns the text after the last slash in the event's subject. For a variable, this is its key.</summary>
     private static string KeyOf(Model.Event item) => item.Subject[(item.Subject.LastIndexOf('/') + 1)..];
 
     private sealed class AllEventsFeed(string subject) : Feed<Pryv.V1.Event>(subject)

@@ -10,10 +10,7 @@ namespace Pryvd.Api;
 /// Streams the current records, then each change. A change carries the record's latest state, so a lagging watcher skips
 /// intermediate versions.
 /// </summary>
-/// <param name="subject">
-/// A prefix that selects the events to watch. An event is selected if its subject (the name of the changed object) starts with
-/// this prefix.
-/// </param>
+/// <param name="subject">Only events whose object name starts with this prefix are watched.</param>
 internal abstract class Feed<T>(string subject)
     where T : class
 {

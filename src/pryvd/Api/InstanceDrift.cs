@@ -15,8 +15,10 @@ internal static class InstanceDrift
     private const string AwaitsRemoval = "is waiting to be removed";
 
     /// <param name="shown">The instance as the API shows it.</param>
-    /// <returns>Empty if the instance is in its desired state. An instance that should stop differs until it has stopped, unless
-    /// its state is unknown.</returns>
+    /// <returns>
+    /// An empty string if the instance is in its desired state. An instance that should stop counts as in that state once it has
+    /// stopped, or if its state is unknown.
+    /// </returns>
     public static string Describe(ClusterState state, Assignment assignment, Pryv.V1.Instance shown)
     {
         if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component)

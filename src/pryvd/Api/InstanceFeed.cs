@@ -7,8 +7,7 @@ namespace Pryvd.Api;
 
 /// <summary>Streams instance changes. Several changes of one instance may be merged into one message.</summary>
 /// <param name="component">
-/// The component to watch, or empty for all components. Derived components such as shop.web, which run the component's programs
-/// on additional nodes, are watched too.
+/// The component to watch, or empty for all. Watching 'shop' includes components generated from it, such as 'shop.web'.
 /// </param>
 internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(SubjectPrefix + component)
 {
@@ -31,8 +30,8 @@ internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(Subj
             .Select(id => Change(view.State, id));
 
     /// <summary>
-    /// Whether the named component is watched. A derived component such as shop.web is recognized by its name, because its record
-    /// is deleted together with its last instance.
+    /// Whether the named component is watched. A helper component such as shop.web is matched by name, because its record
+    /// disappears with its last instance.
     /// </summary>
     private bool IsWatched(ClusterState state, string name) =>
         component.Length == 0

@@ -23,7 +23,7 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
     /// Assigns the instance to an active node and waits for the assignment. Does nothing if the instance is already on the
     /// requested node. Also does nothing if no node was requested and the instance's data folder still exists.
     /// </summary>
-    /// <param name="instance">The replica that accepts writes.</param>
+    /// <param name="instance">The instance, or its primary if it has replicas.</param>
     /// <param name="to">Name of the target node, or empty for the best available node.</param>
     /// <param name="cause">The reason for the reassignment, which is recorded in the event history.</param>
     /// <param name="mayLeave">Whether the target node may be outside the instance's required location.</param>
@@ -55,8 +55,9 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
         return true;
     }
 
-    /// <exception cref="RpcException">The target node does not exist, or the instance still has its data on another
-    /// node.</exception>
+    /// <exception cref="RpcException">
+    /// The target node does not exist, or the instance's data is still on another node.
+    /// </exception>
     internal static bool IsNeeded(ClusterState state, InstanceId instance, string to)
     {
         if (to.Length > 0 && state.Nodes.FindActive(to) is null)

@@ -147,7 +147,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private Task<WriteReply> StartAsync<T>(OperationRequest<T> start, T request, ServerCallContext context)
         where T : IMessage<T> => writes.SendAsync<WriteReply>(request, start.Subject(request), context);
 
-    /// <summary>Applies an idempotent change to the job's current record; runs on the leader.</summary>
+    /// <summary>Runs on the leader and changes the job. The change must be idempotent.</summary>
     private async Task<WriteReply> ChangeAsync(
         long id,
         Actor actor,

@@ -114,7 +114,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             throw Errors.NotFound($"There is no instance {instance}; 'pryvd component list' shows the existing ones.");
         }
 
-        // Reject an invalid position before anything is sent.
+        // Reject an invalid start position before sending any log lines.
         _ = AfterOf(request);
         await context.WriteResponseHeadersAsync([]);
         await CopyAsync(instance, request, writer, context);
@@ -126,9 +126,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     private Assignment? AssignmentOf(InstanceId instance) =>
         host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Parent);
 
-    /// <summary>
-    /// Checks that the request names a valid program (part) of the instance, because each program has its own log output.
-    /// </summary>
+    /// <summary>Checks that the request names one of the instance's programs, because each has its own log.</summary>
     private void RequirePart(InstanceId instance)
     {
         if (instance.Part == HookNames.Release && AssignmentOf(instance)?.Spec.Hooks.ContainsKey(HookNames.Release) == true)
@@ -136,8 +134,8 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             return;
         }
 
-        // Always accepts the name of a temporary replacement process (stand-in). Its output must stay readable after a failed
-        // update is rolled back to a version without stand-ins.
+        // Always accept the name of a temporary process that served requests during an update. Its output must stay readable even
+        // after a rollback to a version that uses no such process.
         if (instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal))
         {
             return;

@@ -58,8 +58,8 @@ internal static class MachineNotices
             ));
 
     /// <summary>
-    /// Reports instances that run on old data because their node's disk was restored from an older image. An instance is not
-    /// reported here if another node has newer data for it. Such an instance is not started, and is reported as down instead.
+    /// Reports instances that are running on old data because their node's disk was restored from an older image. If another node
+    /// has newer data, the instance does not start at all, and is reported as down elsewhere.
     /// </summary>
     private static IEnumerable<Notice> OldDisks(ClusterState state, long nowMs) =>
         from node in state.Nodes.Active

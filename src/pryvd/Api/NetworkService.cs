@@ -24,10 +24,7 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
     /// <summary>Maximum number of nodes measured in one call. Nodes with a network warning are measured first.</summary>
     private const int MaxMeasuredNodes = 100;
 
-    /// <summary>
-    /// Each node tests the UDP port with this many nodes before it and this many nodes after it, in the list of nodes sorted by
-    /// name.
-    /// </summary>
+    /// <summary>Each node tests the UDP port against this many neighbours on either side, in name order.</summary>
     private const int TestedNeighbours = 50;
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(20);

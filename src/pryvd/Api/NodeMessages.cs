@@ -4,7 +4,6 @@ using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
-/// <summary>Converts nodes to API messages.</summary>
 internal static class NodeMessages
 {
     public static Pryv.V1.Node ToProto(ClusterState state, Node node)

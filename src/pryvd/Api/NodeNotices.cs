@@ -23,11 +23,11 @@ internal static class NodeNotices
             view.State,
             session.Time.NowMs,
             new NodeDowntime(view.State, view.NodeHistory),
-            LocalFacts.From(session, reply)
+            LocalNodeState.From(session, reply)
         );
     }
 
-    public static IEnumerable<Notice> Collect(ClusterState cluster, long nowMs, NodeDowntime downtime, LocalFacts node)
+    public static IEnumerable<Notice> Collect(ClusterState cluster, long nowMs, NodeDowntime downtime, LocalNodeState node)
     {
         var reply = node.Status;
         var leaderLostMs = node.WithoutLeader is { } silence ? nowMs - (long)silence.TotalMilliseconds : 0;
@@ -36,8 +36,7 @@ internal static class NodeNotices
             .Concat(VoterNotices(node.Configuration, cluster))
             .Concat(LocalNotices(reply))
             .Concat(
-                // Omits the replicated notice about this node's own internal errors. A more detailed local notice, which includes
-                // the reasons, is added below.
+                // Skip the cluster's notice about this node's own internal errors. A more detailed local notice is added below.
                 FromState(cluster, nowMs, downtime).Where(notice => notice.Subject != $"fault/{reply.Node}")
             )
             .Concat(DiskTrustAlerts.Create(node.Trust, cluster, node.Self, reply.Quorum))
@@ -65,7 +64,9 @@ internal static class NodeNotices
             );
     }
 
-    /// <summary>Returns the alerts that follow from the replicated state, and are therefore the same on all nodes.</summary>
+    /// <summary>
+    /// Returns the alerts that are computed from the replicated state, and are therefore the same on all nodes.
+    /// </summary>
     private static IEnumerable<Notice> FromState(ClusterState cluster, long nowMs, NodeDowntime downtime) =>
         SourceNotices(cluster)
             .Concat(JobNotices(cluster))

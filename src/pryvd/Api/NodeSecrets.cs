@@ -11,7 +11,7 @@ namespace Pryvd.Api;
 /// The instances' templates are rendered for this check, because a template can compute variable names.
 /// </summary>
 /// <param name="state">The leader's state.</param>
-/// <param name="node">The requesting node.</param>
+/// <param name="node">The node that requests the secrets.</param>
 /// <param name="decrypt">Decrypts secrets on the leader.</param>
 internal sealed class NodeSecrets(
     ClusterState state,

@@ -20,8 +20,8 @@ internal static class NodeStatus
     private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Maximum time that an observer node may go without an update from the leader. The limit is higher than for Raft members,
-    /// because an update may be relayed through several nodes, and each node forwards updates only once a second.
+    /// How long an observer node may go without an update from the leader. This is longer than for Raft members, because updates
+    /// may pass through several nodes, and each forwards them only once a second.
     /// </summary>
     private static readonly TimeSpan MaxLeaderSilenceOnObserver = TimeSpan.FromSeconds(5);
 

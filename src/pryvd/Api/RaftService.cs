@@ -98,7 +98,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             await OfferLeadershipAsync(session, target);
             await WaitWhileAsync(() => session.Runner.Status.IsTransferring);
 
-            // The target node may still become the leader as a result of the abandoned transfer attempt.
+            // The abandoned attempt may still make the target node the leader.
             var pause = Deadline.In(TransferPause);
             await WaitWhileAsync(() => session.Runner.Status.Leader == self && !pause.IsExpired);
             await WaitWhileAsync(() => session.Runner.Status.Leader.IsNone);

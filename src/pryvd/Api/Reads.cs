@@ -17,7 +17,7 @@ public sealed class Reads(NodeHost host)
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Returns the state to answer from, with its applied index and age.</summary>
+    /// <summary>Returns the cluster state for answering a read, with its log index and age.</summary>
     public async Task<(ReadView View, ReadInfo Info)> GetViewAsync(ReadMode? mode, ServerCallContext context)
     {
         if (mode?.Stale == true)
@@ -30,8 +30,8 @@ public sealed class Reads(NodeHost host)
         await ConfirmAsync(session, context);
         if (host.Session != session)
         {
-            // This node reloaded its cluster state during the read. The reloaded state may be older than the read index that the
-            // leader confirmed, so the read must fail.
+            // This node reloaded its cluster state during the read. The new state may be older than what the leader confirmed, so
+            // fail the read.
             throw Errors.NoLeader("This node reconnected to the cluster during the read");
         }
 

@@ -5,8 +5,8 @@ using Pryvd.Membership;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Adds restart counts and standby ages to this node's replies. The values are fetched from the leader, because nodes report them
-/// only to the leader.
+/// Adds restart counts and the ages of standby copies to API replies. They are fetched from the leader, because nodes report them
+/// only there.
 /// </summary>
 internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
 {

@@ -13,7 +13,7 @@ namespace Pryvd.Api;
 /// <summary>Maps host names to healthy instances. Reads the local state, so it works without a leader.</summary>
 internal sealed class RouteService(NodeHost host, Watches watches) : Routes.RoutesBase
 {
-    /// <summary>Maximum number of proxy nodes that one call queries.</summary>
+    /// <summary>Maximum number of nodes whose HTTP proxies are queried in one API call.</summary>
     private const int MaxProxies = 100;
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);

@@ -74,9 +74,8 @@ internal static class RunningNotices
             );
 
     /// <summary>
-    /// Returns the instances that cannot run without their current node, grouped by node. Scheduled instances are included even
-    /// while they wait for their next start. Instances that can start on any node are excluded, and so are run-once instances
-    /// that have finished.
+    /// Returns the instances that are tied to their node, grouped by node. This includes scheduled instances between runs. It
+    /// excludes instances that can start anywhere, and finished run-once instances.
     /// </summary>
     private static ILookup<NodeId, Assignment> Homes(ClusterState state) =>
         state
@@ -187,8 +186,8 @@ internal static class RunningNotices
     }
 
     /// <summary>
-    /// Returns advice on how to recover an instance if its standby is unusable. The advice is always shown, because this node
-    /// cannot tell whether a standby is usable. Only the leader knows whether a standby is complete and current.
+    /// Returns advice on recovering an instance in case its standby copy is unusable. The advice is always shown, because only
+    /// the leader knows whether the copy is complete and current.
     /// </summary>
     private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
         $" 'pryvd component explain {instances.First().Instance}' shows whether the standby can be used. "
@@ -380,8 +379,7 @@ internal static class RunningNotices
             );
 
     /// <summary>
-    /// Whether the instance's outage is already covered by the alert about its component's halted update. If the update is not
-    /// halted, the outage gets its own alert.
+    /// Whether the alert about a halted update already covers this instance's outage, so that it needs no alert of its own.
     /// </summary>
     private static bool IsReportedByUpdate(ClusterState state, InstanceStatus status) =>
         status.State != InstanceState.DataLost

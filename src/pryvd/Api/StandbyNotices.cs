@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>Builds the notices in `pryvd status` about standbys, which are copies of instance data on other nodes.</summary>
+/// <summary>Builds the notices in `pryvd status` about standby copies of instance data.</summary>
 internal static class StandbyNotices
 {
     /// <summary>
@@ -32,9 +32,7 @@ internal static class StandbyNotices
             ];
     }
 
-    /// <summary>
-    /// Recommends standbys for each new component that has data folders, such as a newly imported compose project.
-    /// </summary>
+    /// <summary>Recommends a standby copy for each new component that stores data, such as an imported compose project.</summary>
     public static IEnumerable<string> ForNewComponents(ClusterState state, IEnumerable<ComponentSpec> specs) =>
         !IsAdvised(state)
             ? []

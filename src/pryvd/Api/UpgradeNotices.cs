@@ -9,9 +9,7 @@ internal static class UpgradeNotices
 {
     private const int MaxListedNames = 10;
 
-    /// <summary>
-    /// The features that each version of the replicated command set added. The names match those in the manual.
-    /// </summary>
+    /// <summary>What each version of the Raft command format added. The feature names match those in the manual.</summary>
     private static readonly (uint Since, string News)[] News =
     [
         (

@@ -15,8 +15,8 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
     protected override string PositionOf(UserChange message) => message.Position;
 
     /// <summary>
-    /// Lists all current users. A user that changes during the listing is sent in its new state; the change events follow
-    /// afterwards.
+    /// Lists all current users. A user who changes during the listing is sent with the new values, and the change events still
+    /// follow afterwards.
     /// </summary>
     protected override IEnumerable<UserChange> InitialItems(ReadView view)
     {

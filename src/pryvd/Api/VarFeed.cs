@@ -38,7 +38,7 @@ internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(
             return item.Kind == "var.deleted" ? DeletedChange(name, item) : null;
         }
 
-        // Skip the variable if it changed again later, because that change has its own event.
+        // Skip this event if the variable has changed again since, because the later change has its own event.
         return current.Index == item.Position.Index
             ? new VarChange
             {

@@ -24,7 +24,7 @@ internal static class VarMessages
         BackupSettings.HasPassword(key, json) ? BackupSettings.MaskPasswords(json) : json;
 
     /// <summary>Truncates a variable's value for display.</summary>
-    /// <param name="item">The variable, with passwords already masked. A password cannot be recognized after truncation.</param>
+    /// <param name="item">The variable. Mask its passwords first, because a truncated password can no longer be detected.</param>
     /// <param name="maxLength">Maximum number of characters, or 0 for no limit.</param>
     public static Var Truncate(Var item, int maxLength)
     {

@@ -33,7 +33,7 @@ internal static class VarRequests
                 $"'{Clip.To(scope, Names.MaxName)}' is not a valid scope; use cluster, group/G, node/N or component/C."
             );
 
-    /// <summary>Returns the unencrypted writes in request order.</summary>
+    /// <summary>Converts the request to variable writes, in the same order. Secrets are not encrypted yet.</summary>
     public static List<VarWrite> Writes(SetVarsRequest request)
     {
         if (request.Vars.Count is 0 or > Limits.WritesInCommand)
@@ -100,8 +100,8 @@ internal static class VarRequests
             throw Errors.Invalid(proxyError);
         }
 
-        // Validates the backup schedule completely before the request goes to the leader. The replicated command checks only the
-        // schedule's syntax, because complete validation depends on an external library.
+        // Fully validate the backup schedule here, before the request goes to the leader. The Raft command checks only the
+        // syntax, because full validation depends on an external library.
         return
             name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey)
             && CronSchedule.Validate(new ScheduleSpec(ExtraVar.Unquote(json), ScheduleSpec.Utc)) is { } error

@@ -66,8 +66,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     }
 
     /// <summary>
-    /// Restores a previous value of a variable. The value is sent as an ordinary write, so that a leader of any pryvd version can
-    /// handle it.
+    /// Restores a variable's previous value. This is sent as an ordinary write, which a leader of any version understands.
     /// </summary>
     public override async Task<RollbackVarReply> RollbackVar(RollbackVarRequest request, ServerCallContext context)
     {

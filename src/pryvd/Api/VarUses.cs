@@ -19,8 +19,8 @@ internal static class VarUses
     private const int MaxInstancesChecked = 3;
 
     /// <summary>
-    /// Caches the names of the variables that each component spec references. The spec object itself is the cache key, because
-    /// the same object is reused until the spec changes.
+    /// Caches the variable names that each component spec references. The key is the spec object, which stays the same until the
+    /// spec changes.
     /// </summary>
     private static readonly ConditionalWeakTable<ComponentSpec, IReadOnlySet<string>> KeyCache = [];
 
@@ -81,8 +81,8 @@ internal static class VarUses
         + (components.Count > MaxListed ? $" and {components.Count - MaxListed} more" : "");
 
     /// <summary>
-    /// Returns the instances that use this variable's value before or after the change, grouped by component. Instances for which
-    /// a narrower scope overrides the variable are excluded.
+    /// Returns the instances that use this variable before or after the change, grouped by component. Skips instances that get a
+    /// more specific value instead.
     /// </summary>
     private static List<IGrouping<string, Assignment>> UsersOf(ClusterState before, ClusterState after, VarName name) =>
         [

@@ -16,7 +16,9 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
 
     public TimeSpan WriteTimeout => limits.WriteTimeout;
 
-    /// <summary>Runs one watch until the caller disconnects, the node's cluster session ends or the daemon stops.</summary>
+    /// <summary>
+    /// Streams changes to one client until it disconnects, the node's cluster session ends or the daemon stops.
+    /// </summary>
     public async Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> watch)
     {
         try

@@ -9,7 +9,7 @@ public static class BackupLocations
     /// <summary>Name of the node-to-node stream that gives access to a backup folder on one node.</summary>
     public const string StoreStream = "store";
 
-    /// <summary>The path at which other nodes see the backup folder when they connect to it over SFTP.</summary>
+    /// <summary>The path of the backup folder as other nodes see it over SFTP.</summary>
     public const string InsideStore = "/backups";
 
     /// <param name="to">A folder, NODE:FOLDER, or a restic repository string. A password in it may be masked.</param>

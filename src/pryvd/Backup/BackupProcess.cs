@@ -142,8 +142,8 @@ public static class BackupProcess
         }
         finally
         {
-            // Updates the timestamps of changed files even if the backup failed. Restic may have stored the backup despite the
-            // error. The next backup would then compare files against it and could miss changes.
+            // Touch the changed files even if the backup failed. Restic may have stored the backup anyway. The next backup would
+            // then use it as its baseline and could miss these changes.
             unseen.TouchChangedFiles();
         }
     }

@@ -30,7 +30,8 @@ public static class BackupSchedule
             return $"No backups are made because {BackupSettings.ScheduleKey} is invalid: {error}";
         }
 
-        // Report a backup as missing only after two missed schedule times. After the first, the backup may still be running.
+        // Report a backup as missing only when two scheduled times have passed without one. After just one, the backup may still
+        // be running.
         var missing = subjects
             .Where(subject => Next(settings, Next(settings, Since(state, settings, subject))) <= state.TimeMs)
             .ToList();
@@ -80,6 +81,6 @@ public static class BackupSchedule
 
     private static ScheduleSpec InUtc(BackupSettings settings) => new(settings.Schedule, ScheduleSpec.Utc);
 
-    /// <summary>Upper bound that keeps the next scheduled time within the range of DateTimeOffset.</summary>
+    /// <summary>The latest supported time. It keeps the next scheduled time within the range of DateTimeOffset.</summary>
     private static readonly long MaxTimeMs = new DateTimeOffset(9998, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 }

@@ -8,17 +8,16 @@ internal sealed class BackupSeries
     private readonly IReadOnlyList<(string Age, int Count)> _rules;
 
     /// <summary>
-    /// The backups, oldest first. An entry without a stored backup is a placeholder. A placeholder counts towards the retention
-    /// limits like a real backup, so it can make older backups expire.
+    /// The backups, oldest first. An entry whose backup is null is a placeholder. It counts towards the retention limits like a
+    /// real backup, so it can make older backups expire.
     /// </summary>
     private List<(DateTimeOffset Time, StoredBackup? Copy)> _entries;
 
-    /// <summary>Creates a series from existing backups.</summary>
     /// <param name="rules">The retention policy.</param>
     /// <param name="copies">The backups; at least one.</param>
     /// <param name="successors">
-    /// The times of the backups in another series. Backups newer than this series' last backup count towards its retention
-    /// limits. Old backups thus expire even if this series gets no new ones.
+    /// The times of backups that belong to another series. Those newer than this series' last backup count towards this series'
+    /// retention limits. Old backups thus expire even if no new ones are added.
     /// </param>
     public BackupSeries(
         IReadOnlyList<(string Age, int Count)> rules,
@@ -35,11 +34,11 @@ internal sealed class BackupSeries
         _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (StoredBackup?)null)));
     }
 
-    /// <summary>Whether the backup schedule adds entries to this series.</summary>
+    /// <summary>Whether scheduled backups are added to this series of backups.</summary>
     public required bool IsScheduled { get; init; }
 
     /// <summary>
-    /// Whether this series gets no new backups of its own. If so, its backups expire as new backups are added to another series.
+    /// True if no new backups of this instance or user are being made. The old ones then expire as other backups are added.
     /// </summary>
     public required bool AgesWithOthers { get; init; }
 
@@ -55,7 +54,9 @@ internal sealed class BackupSeries
         }
     }
 
-    /// <summary>Whether future scheduled backups can no longer cause any backup in this series to expire.</summary>
+    /// <summary>
+    /// Whether the remaining backups are final, so that future scheduled backups cannot make any of them expire.
+    /// </summary>
     public bool IsSettled(DateTimeOffset now) =>
         _entries.TrueForAll(entry => entry.Copy is null) || (!IsScheduled && now >= _entries[^1].Time + MinAgeOfNewest);
 
@@ -86,8 +87,8 @@ internal sealed class BackupSeries
             }
         }
 
-        // Keeps the newest backup until all older backups have expired, because it is the most useful one. Without this rule,
-        // placeholder entries could make the newest backup expire first.
+        // Keep the newest backup until all older ones have expired, because it is the most useful. Placeholders count towards the
+        // retention limits, and could otherwise make it expire first.
         var keepsNewest =
             now - Newest.Time < MinAgeOfNewest
             || (AgesWithOthers && _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any());

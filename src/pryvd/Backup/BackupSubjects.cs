@@ -8,12 +8,12 @@ namespace Pryvd.Backup;
 /// The instances that exist in a cluster, as input for <see cref="Retention"/>. The lists use ranges such as <c>core/0-3</c>,
 /// because the record must fit in one environment variable.
 /// </summary>
-/// <param name="Scheduled">Instances included in scheduled backups.</param>
-/// <param name="Unscheduled">All other instances.</param>
+/// <param name="Scheduled">The instances that scheduled backups include.</param>
+/// <param name="Unscheduled">Instances that scheduled backups do not include.</param>
 public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyList<string> Unscheduled)
 {
     /// <summary>
-    /// Used when the cluster's instances are unknown. Every backed-up instance or user is then assumed to exist.
+    /// A placeholder for when the cluster's instances are unknown. It assumes that everything that was backed up still exists.
     /// </summary>
     public static readonly BackupSubjects Unknown = new([], []) { IsUnknown = true };
 
@@ -23,7 +23,7 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
         new(Ranges(scheduled), Ranges(unscheduled));
 
     /// <summary>Returns whether a backed-up instance or user still exists and is included in scheduled backups.</summary>
-    /// <param name="subject">The instance or user, as in <see cref="StoredBackup.Subject"/>.</param>
+    /// <param name="subject">The instance or user whose backups are examined, as in <see cref="StoredBackup.Subject"/>.</param>
     public SubjectStatus StatusOf(string subject)
     {
         if (subject == StoredBackup.ClusterSubject)

@@ -15,7 +15,7 @@ public sealed partial record BackupTaskSpec
 
     public const string Variable = "PRYVD_BACKUP_ORDER";
 
-    /// <summary>The task that backs up <see cref="Paths"/>.</summary>
+    /// <summary>The name of the task that backs up <see cref="Paths"/>.</summary>
     public const string Save = "save";
 
     /// <summary>
@@ -27,8 +27,8 @@ public sealed partial record BackupTaskSpec
     public const string Prune = "tidy";
 
     /// <summary>
-    /// The task that deletes all backups of the user in <see cref="Subject"/>. The user's data may also be in backups of the
-    /// instances in <see cref="Paths"/>, so the task reports when those backups expire.
+    /// The task that deletes all backups of the user named in <see cref="Subject"/>. It also reports when the backups of the
+    /// instances in <see cref="Paths"/> expire, because they may contain the user's data too.
     /// </summary>
     public const string Forget = "forget";
 
@@ -37,7 +37,7 @@ public sealed partial record BackupTaskSpec
     /// <summary>Additional arguments for restic.</summary>
     public IReadOnlyList<string> Options { get; init; } = [];
 
-    /// <summary>The instance, user or cluster that is backed up.</summary>
+    /// <summary>What is backed up: an instance, a user or the cluster state.</summary>
     public string Subject { get; init; } = "";
 
     public IReadOnlyList<string> Tags { get; init; } = [];
@@ -51,7 +51,7 @@ public sealed partial record BackupTaskSpec
     /// </summary>
     public string Beside { get; init; } = "";
 
-    /// <summary>Path of the file that stores <see cref="Snapshots.LastBackupRecord"/>.</summary>
+    /// <summary>Path of the file that describes the previous backup (<see cref="Snapshots.LastBackupRecord"/>).</summary>
     public string Before { get; init; } = "";
 
     /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>
@@ -68,7 +68,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>The backup schedule, which determines when old backups are deleted.</summary>
     public string Schedule { get; init; } = "";
 
-    /// <summary>The instances that exist in the cluster. Null if the task was created by a daemon older than 0.5.</summary>
+    /// <summary>
+    /// The instances that exist in the cluster. Null if this backup task was created by a daemon older than 0.5.
+    /// </summary>
     public BackupSubjects? Subjects { get; init; }
 
     /// <summary>The cluster time at the start of the process, in Unix milliseconds, or 0 if unknown.</summary>

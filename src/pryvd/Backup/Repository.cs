@@ -4,7 +4,7 @@ namespace Pryvd.Backup;
 /// <param name="Location">The location for display, without a password.</param>
 /// <param name="Environment">Restic's variables for the location, key and credentials. They are never put on a command
 /// line.</param>
-/// <param name="Options">Additional arguments, without secrets.</param>
+/// <param name="Options">Additional command-line arguments for restic. They must not contain secrets.</param>
 public sealed record Repository(string Location, IReadOnlyDictionary<string, string> Environment, IReadOnlyList<string> Options)
 {
     public const string LocationVariable = "RESTIC_REPOSITORY";
@@ -15,8 +15,8 @@ public sealed record Repository(string Location, IReadOnlyDictionary<string, str
     public const string NameVariable = "PRYVD_BACKUP_PLACE";
 
     /// <summary>
-    /// Whether restic inherits this process's environment. False for the cluster's own repository. The CLI then accesses the
-    /// repository in the same way as the nodes do, without the keys and proxy settings from the operator's shell.
+    /// Whether restic inherits this process's environment. False for the cluster's own repository, so that the CLI accesses it as
+    /// the nodes do, without keys and proxy settings from the operator's shell.
     /// </summary>
     public bool InheritsEnvironment { get; init; }
 }

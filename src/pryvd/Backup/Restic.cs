@@ -25,9 +25,9 @@ internal sealed class Restic(Repository repository)
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Maximum time to wait while another process holds an exclusive lock on the repository, for example during a prune. The time
-    /// is long enough for an abandoned lock to become stale. A running process renews its lock, and restic treats any lock as
-    /// stale after 30 minutes without renewal, even a lock from another machine.
+    /// How long to wait for another process's exclusive lock on the repository, for example during a prune. This is long enough
+    /// for an abandoned lock to expire: restic ignores any lock that was not renewed for 30 minutes, even one from another
+    /// machine.
     /// </summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 

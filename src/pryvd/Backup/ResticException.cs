@@ -6,9 +6,9 @@ public sealed class ResticException(string message) : Exception(message)
     /// <summary>Whether the command failed because no repository exists at the location.</summary>
     public bool IsMissing { get; init; }
 
-    /// <summary>The repository is read-only, and nothing was changed.</summary>
+    /// <summary>True if the repository is read-only. Nothing was changed.</summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>Another process has locked the repository, and nothing was changed.</summary>
+    /// <summary>True if another process has locked the repository. Nothing was changed.</summary>
     public bool IsLocked { get; init; }
 }

@@ -85,8 +85,7 @@ internal static partial class ResticOutput
             .Meaning?.Invoke(location);
 
     /// <summary>
-    /// Returns whether an error line shows that restic could not write its lock file, which means that the repository is
-    /// read-only.
+    /// Returns whether an error line says that restic cannot write its lock file, meaning that the repository is read-only.
     /// </summary>
     public static bool IsReadOnly(string line) =>
         line.Contains("<lock/", StringComparison.Ordinal)
@@ -115,7 +114,7 @@ internal static partial class ResticOutput
         $"{location} cannot be reached: {BackupSettings.MaskPasswords(reason)}. The backups may be intact: check that "
         + "the server is running and reachable from this machine, and try again.";
 
-    /// <summary>Returns the message for a repository that timed out.</summary>
+    /// <summary>Returns the error message for a backup repository that did not respond in time.</summary>
     public static string ExplainTimeout(string errors, string location, TimeSpan timeout) =>
         Explained(errors, location)
         ?? Unreachable(

@@ -75,9 +75,8 @@ public static class Retention
             var status = subjects.StatusOf(group.Key.Subject);
             var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
-            // The retention rules delete old backups only as new ones are added. If an instance or user gets no new backups, its
-            // old backups would therefore never expire. To prevent this, newer backups from another series are counted in their
-            // place.
+            // Retention rules delete old backups only as new ones are added, so without new backups the old ones would never
+            // expire. In that case, count the newer backups of something else, such as the cluster state.
             IEnumerable<DateTimeOffset> successors = [];
             if (isRemoved)
             {

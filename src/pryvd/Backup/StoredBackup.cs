@@ -11,7 +11,9 @@ namespace Pryvd.Backup;
 /// <param name="Subject">What was backed up: an instance such as <c>core/1</c>, a user such as <c>user/core/ana</c>, or
 /// <see cref="ClusterSubject"/>.</param>
 /// <param name="Cluster">Name and id of the cluster that created the backup.</param>
-/// <param name="Generation">The generation number of the instance's assignment at the time of the backup.</param>
+/// <param name="Generation">
+/// The instance's generation at the time of the backup. The generation increases when the instance is reassigned.
+/// </param>
 /// <param name="Size">Disk usage in bytes, excluding the holes of sparse files, or null if not recorded.</param>
 public sealed record StoredBackup(
     string Id,
@@ -30,8 +32,8 @@ public sealed record StoredBackup(
     public const string StateFile = "state.snapshot";
 
     /// <summary>
-    /// Prefix for restic's host field in incomplete backups. Prevents restic and older pryvd versions from grouping incomplete
-    /// backups with complete backups.
+    /// Prefix for restic's host field in incomplete backups. It keeps restic and older pryvd versions from grouping them with
+    /// complete backups.
     /// </summary>
     public const string IncompletePrefix = "incomplete:";
 

@@ -10,8 +10,8 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
     public const char Separator = ';';
 
     /// <returns>
-    /// One line of text. It starts with the number of deleted backups. For each instance, it then gives the time at which the
-    /// instance's backups expire (in Unix milliseconds, or 0 if unknown) and the number of these backups.
+    /// One line of text. It starts with the number of deleted backups. Then, for each instance, it gives the expiry time of the
+    /// instance's backups (Unix milliseconds, or 0 if unknown) and their number.
     /// </returns>
     /// <exception cref="ResticException">Some backups may still exist.</exception>
     public async Task<string> RunAsync(BackupTaskSpec task, DateTimeOffset now, CancellationToken cancel)

@@ -5,11 +5,13 @@ using Pryvd.Membership;
 namespace Pryvd.Cli;
 
 /// <summary>
-/// The functions through which the CLI starts daemon code without depending on that code. The program's startup code supplies
-/// them on platforms that can run a daemon.
+/// Delegates that let the CLI start daemon code without referencing it. They are supplied at startup on platforms that can run a
+/// daemon.
 /// </summary>
-/// <param name="Run">Runs the daemon until the token is cancelled, and returns the exit code. The function argument reloads the
-/// configuration.</param>
+/// <param name="Run">
+/// Runs the daemon until the token is cancelled, and returns the exit code. Its second argument is a function that reloads the
+/// configuration.
+/// </param>
 /// <param name="Guard">
 /// Runs the guard process, which supervises the instances, until it is stopped. Returns the exit code.
 /// </param>

@@ -65,7 +65,6 @@ public sealed record Terminal
     /// <summary>Whether colours are wanted: on a terminal, unless NO_COLOR is set.</summary>
     public bool Colours => OutIsTerminal && string.IsNullOrEmpty(Environment("NO_COLOR")) && Environment("TERM") != "dumb";
 
-    /// <summary>The terminal of this process.</summary>
     public static Terminal ForCurrentProcess()
     {
         var pipe = Console.IsOutputRedirected ? Piped() : null;

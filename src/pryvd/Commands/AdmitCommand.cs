@@ -131,8 +131,7 @@ internal static class AdmitCommand
     }
 
     /// <summary>
-    /// Preserves the settings that were stored for the node when it was approved for the cluster (commissioned). Updates the
-    /// node's group if the join request specifies one.
+    /// Keeps the group and tags that were assigned to the node in advance. A group in the join request replaces the assigned one.
     /// </summary>
     private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {

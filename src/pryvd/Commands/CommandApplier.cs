@@ -18,7 +18,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     private Actor _actor = new("", -1, 0);
     private string _cause = "";
 
-    /// <summary>Applies a command that has passed <see cref="EntryCommand.CheckVersion"/>.</summary>
+    /// <summary>Applies a command. The caller must have called <see cref="EntryCommand.CheckVersion"/> first.</summary>
     public Outcome Apply(ClusterState before, IRecords records, EntryCommand command)
     {
         if (command.Envelope is not { } envelope)
@@ -48,8 +48,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
         if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
-            // From command set version 4 on, a command that is not applied must not advance the cluster time. Such a command does
-            // not adjust the expiry times of deleted components, so advancing the time could delete their data too early.
+            // From cluster version 4 on, a command that is not applied must not advance the cluster time. Such a command does not
+            // adjust when deleted components expire, so their data could be deleted too early.
             return Unchanged(
                 before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
                 command.Index,
@@ -120,7 +120,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         return stored is { Message.Length: > 0 } ? LegacyReplyText.ToCurrent(stored) : stored;
     }
 
-    /// <summary>Stores the reply for duplicate detection, and deletes replies that are past the retention limit.</summary>
+    /// <summary>Stores a request's reply, so that a retry can be recognized. Also deletes replies that are too old.</summary>
     private void StoreReply(StateTransaction transaction, IRecords records, LogIndex index, RequestId id, CommandReply reply)
     {
         for (var number = 0; number < Limits.PrunedRequests; number++)
@@ -255,12 +255,12 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     }
 }
 
-/// <summary>The result of a command: its reply, the new state, and the rows that changed, events included.</summary>
+/// <summary>
+/// The result of applying a command: the reply, the new state, and the changed database rows, including the rows of new events.
+/// </summary>
 /// <param name="Changes">The database rows that the command changed. Valid only until the next command is applied.</param>
-/// <param name="Remembered">
-/// The id of the request whose reply is stored together with the changed rows, so that a retry can be recognized.
-/// </param>
-/// <param name="Fault">The internal error (a bug) that caused the command to be rejected, if any.</param>
+/// <param name="Remembered">The request id under which the reply is saved, so that a retry can be recognized.</param>
+/// <param name="Fault">The unexpected exception (a bug) that made the command fail, if any.</param>
 public readonly record struct Outcome(
     CommandReply Reply,
     ClusterState After,

@@ -6,7 +6,7 @@ using Case = Pryv.Internal.V1.CommandEnvelope.CommandOneofCase;
 
 namespace Pryvd.Commands;
 
-/// <summary>Versions of the command set.</summary>
+/// <summary>Versions of the Raft command format. Each version adds commands or fields.</summary>
 public static class CommandVersions
 {
     /// <summary>
@@ -16,29 +16,29 @@ public static class CommandVersions
     public const uint Known = Fifth;
 
     /// <summary>
-    /// The command set version with which a new cluster starts, so that nodes of the first release can join. The cluster's
-    /// version is raised when a command first requires a higher version.
+    /// The version that a new cluster starts with, so that nodes of the first release can join. It is raised when a command first
+    /// needs a higher one.
     /// </summary>
     public const uint First = 1;
 
     /// <summary>
-    /// The command set version that contains all features added after release 0.1. Until 0.6: the checks for this version are
-    /// needed only for upgrades from older releases.
+    /// Version 2 of the Raft command set, which adds the features introduced after release 0.1. Until 0.6: the checks for this
+    /// version are needed only for upgrades from older releases.
     /// </summary>
     public const uint Second = 2;
 
-    /// <summary>The command set version that contains the features added after release 0.2.</summary>
+    /// <summary>The version of the Raft commands that adds the features introduced after release 0.2.</summary>
     public const uint Third = 3;
 
-    /// <summary>The command set version that contains the features added after release 0.3.</summary>
+    /// <summary>The cluster version that adds the features introduced after release 0.3.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>The command set version that contains the features added after release 0.4.</summary>
+    /// <summary>Version 5 of the Raft command set, which adds the features introduced after release 0.4.</summary>
     public const uint Fifth = 5;
 
     /// <summary>
-    /// Returns the command set version that a node must support to apply the command. Each field, value, setting and component
-    /// key in the command requires some version, and the highest one is returned.
+    /// Returns the lowest cluster version that can apply the command. This is the highest version that any of its fields, values,
+    /// settings or component keys needs.
     /// </summary>
     public static uint RequiredBy(CommandEnvelope command) =>
         Math.Max(
@@ -62,8 +62,8 @@ public static class CommandVersions
     public const uint MinCompatible = Third;
 
     /// <summary>
-    /// Returns the command set version at which the command has all its optional effects. For example, removing a user leaves a
-    /// tombstone only in newer versions. Likewise, only newer versions keep a component's earlier specs for automatic rollback.
+    /// Returns the cluster version at which the command also has its optional effects. For example, only newer versions keep a
+    /// record of a removed user, or a component's earlier specs for automatic rollback.
     /// </summary>
     public static uint PreferredBy(CommandEnvelope command) =>
         command.CommandCase is Case.PutComponent or Case.RemoveUsers
@@ -73,8 +73,8 @@ public static class CommandVersions
             : RequiredBy(command);
 
     /// <summary>
-    /// Whether the command changes an instance's standby copy or removes an instance. From command set version 5 on, such a
-    /// command also records which copies of the instance's data exist.
+    /// Whether the command changes an instance's standby copy or removes an instance. From cluster version 5 on, such a command
+    /// also records which copies of the data exist.
     /// </summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
@@ -84,8 +84,8 @@ public static class CommandVersions
         state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
 
     /// <summary>
-    /// Checks that all nodes support a command before the leader appends it to the log. A node stops applying the log when it
-    /// reaches a command, or a new cluster version, that it does not support.
+    /// Checks that all nodes support a command before the leader appends it to the log. A node stops applying the log at the
+    /// first command or cluster version that it does not support.
     /// </summary>
     /// <param name="raise">
     /// The command set version to which the cluster must be raised before the command is proposed, or 0 if none.
@@ -102,7 +102,9 @@ public static class CommandVersions
         return raise == 0 ? null : RejectIfNodesBehind(state, needed);
     }
 
-    /// <summary>Returns a rejection that lists the nodes that do not support the version, or null if all do.</summary>
+    /// <summary>
+    /// Rejects the command if any node does not support the version, and names those nodes. Otherwise returns null.
+    /// </summary>
     private static CommandReply? RejectIfNodesBehind(ClusterState state, uint version)
     {
         var older = state

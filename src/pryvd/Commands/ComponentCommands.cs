@@ -285,7 +285,7 @@ internal static class ComponentCommands
         if (spec.Hooks.ContainsKey(HookNames.Release))
         {
             // A new clone skips the 'release' hook (for example a database migration), because the hook has already run on the
-            // data that the clone copies.
+            // copied data.
             var isNewClone = old is null && spec.Cloned is not null;
             released = isRollback || keepsRunning || isNewClone ? item.RunVersion : old?.Released ?? 0;
         }
@@ -363,8 +363,7 @@ internal static class ComponentCommands
     }
 
     /// <summary>
-    /// Whether the instance can be restarted. For a scheduled instance that is waiting for its next start, a restart starts the
-    /// program immediately.
+    /// Whether the instance can be restarted. Restarting an instance that waits for its next scheduled run starts it immediately.
     /// </summary>
     private static bool CanRestart(Component component, Assignment item) =>
         item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);

@@ -7,8 +7,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Updates an instance's <see cref="DataHistory"/> when the leader's decisions about the instance are applied. No history is
-/// recorded before command set version 5.
+/// Updates what the cluster records about an instance's data (<see cref="DataHistory"/>) when a decision about the instance is
+/// applied. Nothing is recorded below cluster version 5.
 /// </summary>
 public static class DataHistories
 {
@@ -16,8 +16,8 @@ public static class DataHistories
     public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>
-    /// Builds the decision that records that an operator replaced the instance's data. From then on, the cluster treats the new
-    /// data as unrelated to all earlier copies.
+    /// Builds the record that an operator replaced the instance's data. The cluster then treats the new data as unrelated to all
+    /// earlier copies.
     /// </summary>
     public static Decision Replacement(ClusterState state, Assignment assignment, string reason) =>
         new()
@@ -33,7 +33,10 @@ public static class DataHistories
     internal static bool AreRecorded(StateTransaction transaction) =>
         transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
 
-    /// <summary>Returns an instance's data history after its standby copy was assigned to another node or removed.</summary>
+    /// <summary>
+    /// Returns the instance's <c>DataHistory</c> record, updated because its standby copy is moving to another node or is being
+    /// removed.
+    /// </summary>
     internal static DataHistory AfterStandbyChange(StateTransaction transaction, Assignment old, NodeId? standbyNode)
     {
         var history = old.History;
@@ -52,8 +55,8 @@ public static class DataHistories
             return history.WithoutPreviousStandby() with { StandbyTerm = history.PreviousStandbyTerm };
         }
 
-        // Remember the node with the old standby copy as a fallback until the copy on the new node is complete. Do not overwrite
-        // an existing fallback. It means that an earlier move of the standby is unfinished, so the old standby is incomplete too.
+        // Keep the old standby copy as a fallback until the new one is complete. If there already is a fallback, keep that one
+        // instead, because the old copy is then incomplete too.
         if (history.PreviousStandby is null && LostHome.StandbyNodeOf(transaction.State, old) is { } previous)
         {
             history = history with { PreviousStandby = previous.Id, PreviousStandbyTerm = history.StandbyTerm };
@@ -66,8 +69,8 @@ public static class DataHistories
     }
 
     /// <summary>
-    /// Returns the data history after the instance's data folder has moved to another node. If the destination node held a
-    /// standby copy of the data, that copy is removed from the history.
+    /// Updates the record of the instance's data copies after its data has moved to another node. A standby copy on that node is
+    /// dropped from the record.
     /// </summary>
     internal static DataHistory AfterMove(Assignment old, NodeId target)
     {
@@ -80,8 +83,7 @@ public static class DataHistories
     }
 
     /// <summary>
-    /// When an instance is removed, the cluster keeps a record of its leftover data. This method copies the instance's data
-    /// history and the node of its standby copy into that record.
+    /// Copies a removed instance's data history and standby node into the record of the data that it leaves behind.
     /// </summary>
     internal static OrphanedHome Remember(StateTransaction transaction, Assignment old, OrphanedHome orphaned)
     {
@@ -90,8 +92,8 @@ public static class DataHistories
             return orphaned;
         }
 
-        // If the standby copy was being moved to another node, record the node that it was moving from. The copy on the new node
-        // will never be completed, because standby copies are not refreshed after their instance is removed.
+        // If the standby copy was being moved to another node, keep the old standby node. The new copy will never be completed,
+        // because syncing stops when the instance is removed.
         var previous = old.History.PreviousStandby is { } id ? transaction.State.Nodes.Find(id) : null;
         var standbyNode = previous is { IsRemoved: false } ? previous.Id : old.Standby;
         var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby() with
@@ -102,7 +104,8 @@ public static class DataHistories
     }
 
     /// <summary>
-    /// Restores the data history and the standby node of a removed instance when the instance is assigned to a node again.
+    /// When a removed instance is assigned to a node again, restores what the cluster knew about its data, including its standby
+    /// node.
     /// </summary>
     internal static Assignment Resume(StateTransaction transaction, Assignment placed)
     {
@@ -132,8 +135,8 @@ public static class DataHistories
             resumed = resumed with { Standby = null, History = resumed.History.WithoutStandby() };
         }
 
-        // If any copy of the instance's data survives, record that the instance already has a data folder, whichever node it is
-        // assigned to. A missing or outdated folder is then reported as lost data instead of being recreated empty.
+        // If a copy of the instance's data still exists on any node, mark its data folder as already created. A missing or
+        // outdated folder is then reported as data loss, instead of being recreated empty.
         return CopyPolicy.HasSurvivingCopy(state, orphaned)
             ? resumed with
             {

@@ -43,8 +43,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Records that the instance's data was restored for a rollback. The assignment's last-changed log index is deliberately left
-    /// as it is. Other decisions in the same job step are checked against that index and would otherwise be rejected.
+    /// Records that the instance's data was rolled back. Deliberately does not mark the assignment as changed, because the job
+    /// step's other decisions would then be rejected as outdated.
     /// </summary>
     public static string? RecordReturn(StateTransaction transaction, Component component, Assignment old)
     {
@@ -61,8 +61,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Returns the data rollback state of an instance after a job has moved it to another node. The state changes only if the
-    /// move is a failover, which is the case if the decision contains the snapshot time of a standby copy.
+    /// Updates what a rollback of the instance's data would restore, after a job has moved the instance. Only a failover changes
+    /// this; it is recognized by the standby copy's time in the decision.
     /// </summary>
     public static RollbackData AfterMove(StateTransaction transaction, Decision decision, Component component, Assignment old) =>
         decision.CopyMomentMs == 0
@@ -70,24 +70,24 @@ internal static class DataRollbackTransactions
             : Settled(transaction, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
 
     /// <summary>
-    /// Schedules a data restore for every instance whose data was written by a component version newer than the one being rolled
-    /// back to. This includes the leftover data folders of removed instances.
+    /// Schedules a data restore for each instance whose data was written by a version newer than the rollback target. Data left
+    /// behind by removed instances is included.
     /// </summary>
     /// <param name="isAutomatic">
     /// True if the leader decided on the rollback automatically, false if an operator requested it.
     /// </param>
-    /// <returns>The time of the oldest pre-update snapshot that will be restored, or null if there is none.</returns>
+    /// <returns>The time of the oldest snapshot that the rollback will restore, or null if there is none.</returns>
     public static long? RequireReturn(StateTransaction transaction, ComponentVersion target, bool isAutomatic)
     {
         var state = transaction.State;
-        var moments = new List<long?>();
+        var snapshotTimes = new List<long?>();
         foreach (var assignment in state.Running.Assignments.ForComponent(target.Component).Where(item => item.HomeMade).ToList())
         {
             var data = Marked(assignment.Rollback, DataRollbacks.DataVersionOf(assignment), assignment.History.ReplacedMs);
             if (data != assignment.Rollback)
             {
                 Put(transaction, assignment, assignment with { Rollback = data }, "instance.data_rollback");
-                moments.Add(data.Copy?.SnapshotTimeMs);
+                snapshotTimes.Add(data.Copy?.SnapshotTimeMs);
             }
         }
 
@@ -100,12 +100,12 @@ internal static class DataRollbackTransactions
             }
         }
 
-        return moments.Min();
+        return snapshotTimes.Min();
 
         RollbackData Marked(RollbackData data, long dataVersion, long replacedMs)
         {
-            // An automatic rollback does not need to restore the data if the old and the new component version run the same
-            // program. In that case the update failed only because of its health checks.
+            // If both versions run the same program, the update failed only because of its health checks. An automatic rollback
+            // then need not restore the data.
             var isSameProgram = isAutomatic && DataRollbacks.RunsSame(state, dataVersion, target.Spec);
             if (isSameProgram || !DataRollbacks.IsNewerThan(state, target, dataVersion, data.Copy))
             {
@@ -132,8 +132,7 @@ internal static class DataRollbackTransactions
                 .ToList()
         )
         {
-            // Unblock the instance only if it already has the current component version. Any other instance must be updated
-            // before it may start.
+            // Let the instance start only if it already has the current version. Any other instance must be updated first.
             var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;
             var data = assignment.Rollback with { DataVersion = dataVersion, ReturnTo = 0 };
             transaction.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
@@ -141,8 +140,8 @@ internal static class DataRollbackTransactions
     }
 
     /// <summary>
-    /// Decides whether an instance that already has the current component version may start with its existing data. This check
-    /// normally happens when an instance is updated, but this instance will not be updated again.
+    /// Decides whether an instance may start with its existing data. This is normally checked during an update, but this instance
+    /// already has the current version and will not be updated again.
     /// </summary>
     private static RollbackData Settled(
         StateTransaction transaction,

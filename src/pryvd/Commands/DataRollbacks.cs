@@ -11,12 +11,12 @@ namespace Pryvd.Commands;
 public static class DataRollbacks
 {
     /// <summary>
-    /// Whether the data copies taken before an update are recorded in the cluster state. Until 0.6: this is false in a cluster
-    /// with nodes of release 0.4, which copy the data while the instance runs and do not record the copy.
+    /// Whether the cluster state records the data snapshots that are taken before updates. Until 0.6: false if some nodes run
+    /// release 0.4, which copies the data while the instance runs and does not record the copy.
     /// </summary>
     public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
 
-    /// <summary>Returns the program version (RunVersion) that last used the instance's data.</summary>
+    /// <summary>Returns the component version that last used the instance's data.</summary>
     public static long DataVersionOf(Assignment assignment) =>
         assignment.Rollback.DataVersion > 0 ? assignment.Rollback.DataVersion : assignment.RunVersion;
 
@@ -32,7 +32,7 @@ public static class DataRollbacks
     }
 
     /// <summary>
-    /// Returns the data rollback state of a removed instance that is assigned to a node again and reuses its old data.
+    /// Returns the state needed for data rollbacks when a removed instance is created again and reuses its old data.
     /// </summary>
     public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData previous)
     {
@@ -46,7 +46,7 @@ public static class DataRollbacks
     }
 
     /// <summary>
-    /// Returns the data rollback state of an instance that fails over to a standby copy of its data, taken at the given time.
+    /// Updates what a rollback of the instance's data would restore, after a failover to a standby copy taken at the given time.
     /// </summary>
     public static RollbackData AfterFailover(Component component, RollbackData data, long standbyMs)
     {
@@ -61,8 +61,7 @@ public static class DataRollbacks
             return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
         }
 
-        // The instance fails over to a standby copy that was taken before the update. The new component version has therefore not
-        // written to this data.
+        // The instance fails over to a standby copy from before the update, so the new version has never written to this data.
         var needsCheck = data.BlocksStart || (component.Update.IsTrial && copy.ReturnedMs == 0);
         return needsCheck ? new RollbackData(copy.DataVersion, null, 0) : RollbackData.None;
     }
@@ -75,27 +74,29 @@ public static class DataRollbacks
         (copy is { ReturnedMs: 0 } && copy.FirstVersion > target.Version)
         || (dataVersion > target.Version && !RunsSame(state, dataVersion, target.Spec));
 
-    /// <summary>Whether even the pre-update snapshot contains data written by a version newer than the rollback target.</summary>
+    /// <summary>
+    /// Whether the snapshot taken before the update is too new for the rollback, because a version newer than the target had
+    /// already written to the data.
+    /// </summary>
     public static bool IsTooNew(ClusterState state, ComponentVersion target, PreUpdateCopy copy) =>
         IsNewerThan(state, target, copy.DataVersion, copy: null);
 
     /// <summary>
-    /// Whether the instance must stay stopped until the node with its standby copy has taken the snapshot that precedes an
-    /// update.
+    /// Whether the instance must stay stopped for an update until its standby node has taken a snapshot of the data.
     /// </summary>
     public static bool AwaitsCopy(Component component, Assignment assignment) =>
         assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
 
     /// <summary>
-    /// Whether the retained pre-update snapshot was taken for the given version, and the instance's data has not been replaced
-    /// since.
+    /// Whether the stored snapshot was taken before the update to the given version, and the instance's data has not been
+    /// replaced since.
     /// </summary>
     public static bool IsCopyFor(Assignment assignment, long version, PreUpdateSnapshot? preUpdate) =>
         preUpdate?.Version == version && preUpdate.SnapshotTimeMs >= assignment.History.ReplacedMs;
 
     /// <summary>
-    /// Whether the instance's standby copy must be refreshed before the instance stops for an update. Refreshing it first leaves
-    /// less data to copy while the instance is stopped, and proves that the standby's node works.
+    /// Whether the standby copy must be synced before the instance stops for an update. Syncing first shortens the downtime and
+    /// proves that the node with the copy works.
     /// </summary>
     public static bool AwaitsCatchUp(ClusterState state, Component component, Assignment assignment, StandbyCopy? standby)
     {
@@ -110,16 +111,15 @@ public static class DataRollbacks
     }
 
     /// <summary>
-    /// Whether the given component version and the given spec run the same program. False if that version is no longer in the
-    /// component's history.
+    /// Whether a stored version of the component runs the same program as the given spec. False if that version is no longer
+    /// stored.
     /// </summary>
     public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>
         state.Running.Versions.Find(spec.Name, version) is { } known
         && RuntimeSpec.Fingerprint(known.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true);
 
     /// <summary>
-    /// Decides whether the current component version may start with the instance's data immediately, or whether the data must
-    /// first be snapshotted for a possible rollback.
+    /// Decides whether the instance's data must be snapshotted before the new version starts, so that it can be rolled back.
     /// </summary>
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
@@ -132,8 +132,8 @@ public static class DataRollbacks
             return data with { DataVersion = 0 };
         }
 
-        // If the previous update never ran successfully, reuse the snapshot that was taken before that update. No new snapshot is
-        // needed, because a rollback would undo both updates.
+        // If the previous update never ran successfully, a rollback would undo both updates. So reuse the snapshot from before
+        // the previous update instead of taking a new one.
         if (
             data.Copy is { ReturnedMs: 0 } copy
             && copy.LastRunVersion == data.DataVersion

@@ -14,8 +14,8 @@ namespace Pryvd.Commands;
 internal static partial class DecideCommand
 {
     /// <summary>
-    /// Makes another node the owner of an instance's data folder. This is the only decision that changes the owner. All data must
-    /// already be on the target node, and the instance must be stopped.
+    /// Records that an instance's data now lives on another node. No other decision changes this. The instance must be stopped,
+    /// and all data must already be on that node.
     /// </summary>
     private static string? Move(StateTransaction transaction, Decision decision, Component component, Assignment old, long job)
     {
@@ -58,8 +58,8 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
-        // A stateless instance has no data folder to transfer. The target node may still have a folder from an earlier version of
-        // the component. In that case, keep the job id that is recorded for that folder.
+        // A stateless instance has no data to transfer. If the target node has a folder from an earlier version of the component,
+        // keep the job id recorded for it.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };
         if (old.Spec.KeepsData && old.Previous is not null && id == old.Standby)
         {
@@ -73,8 +73,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns the reason why the node cannot accept the instance's data folder, or null. The node with the instance's standby
-    /// copy accepts a failover even while it is cordoned or being drained.
+    /// Returns why the node cannot take the instance's data, or null. The node with the standby copy accepts a failover even
+    /// while cordoned or draining.
     /// </summary>
     private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
@@ -91,14 +91,14 @@ internal static partial class DecideCommand
     {
         var history = old.History with { Lineage = transaction.Index.Value, ReplacedMs = transaction.TimeMs };
 
-        // If an operator replaces or discards the instance's data, cancel any pending data rollback, which would overwrite the
-        // new data. If a restore job replaces the data, the job updates the rollback state itself.
+        // When an operator replaces or discards the data, cancel any pending rollback of the data, which would overwrite the new
+        // data. A restore job updates the pending rollback itself.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
         var next = old with { History = history, Rollback = rollback };
         if (ReleaseSteps.HasRelease(old.Spec))
         {
-            // Force a restart, so that the node runs the 'release' hook (for example a database migration) again, although it
-            // already succeeded for this component version.
+            // The data was replaced, so the 'release' hook (such as a database migration) must run again for this version. Force
+            // a restart to run it.
             next = WithReleaseDue(next) with { Restart = transaction.Index.Value, RestartsChanged = false };
         }
 
@@ -107,9 +107,9 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Schedules the 'release' hook (for example a database migration) for an instance whose data may be older than its component
-    /// version. The node skips the hook if the metadata file in the data folder shows that this version has already used the
-    /// data. Nothing is scheduled for a component's first version, because no older data exists.
+    /// Schedules the 'release' hook, such as a database migration, because the instance's data may come from an older version.
+    /// The node skips the hook if this version has already used the data. A component's first version needs no hook, because no
+    /// older data exists.
     /// </summary>
     private static Assignment WithReleaseDue(Assignment assignment) =>
         assignment.RunVersion > 1 && assignment.Spec.Hooks.ContainsKey(HookNames.Release)
@@ -138,8 +138,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Sets the node that stores the instance's standby copy. The assignment is not marked as changed, because the node that runs
-    /// the instance has nothing to do.
+    /// Sets the node that stores the instance's standby copy. This does not count as a change to the instance, because the node
+    /// that runs it has nothing to do.
     /// </summary>
     private static string? SetStandby(StateTransaction transaction, Decision decision, Assignment old)
     {

@@ -38,8 +38,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Marks replicas as out of sync, because their primary or their data may have changed. Each replica must then prove again
-    /// that it has caught up.
+    /// Marks replicas as out of sync, because their data or their primary may have changed. Each must catch up again to count as
+    /// in sync.
     /// </summary>
     public static void MarkOutOfSync(StateTransaction transaction, IEnumerable<Assignment> copies)
     {
@@ -50,7 +50,7 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Records whether a follower replica is in sync with its primary. The assignment is not marked as changed, because the
+    /// Records whether a follower is in sync with its primary. This does not count as a change to the assignment, because the
     /// follower's node has nothing to do.
     /// </summary>
     private static void SetInSync(StateTransaction transaction, Assignment old, Decision decision, bool isInSync)

@@ -59,7 +59,9 @@ internal static partial class DecideCommand
     public static string? ApplyForJob(StateTransaction transaction, Decision decision, long job) =>
         Apply(transaction, decision, job);
 
-    /// <summary>Applies the decision and returns null, or returns the reason for rejecting it.</summary>
+    /// <summary>
+    /// Applies a decision about an instance. Returns null on success, or the reason for rejecting the decision.
+    /// </summary>
     /// <param name="job">The job that made the decision, or 0 for the planner.</param>
     private static string? Apply(StateTransaction transaction, Decision decision, long job = 0)
     {
@@ -67,9 +69,8 @@ internal static partial class DecideCommand
         var component = transaction.State.Running.Components.GetValueOrDefault(decision.Component);
         var old = transaction.State.Running.Assignments.Find(instance);
 
-        // A decision is normally rejected as stale if its instance has changed in the meantime. Skip this check for a job's
-        // decision to replace data if the same log entry has just changed the instance. That earlier change already passed the
-        // check.
+        // A decision is normally rejected as stale if its instance has changed since. Skip this check if a job replaces the data
+        // and the same log entry has just changed the instance, because that change already passed it.
         var followsOwnChange = job > 0 && decision.Action == JobDecision.Replace && old?.Changed == transaction.Index;
         if (!followsOwnChange && CheckNotStale(decision, component, old) is { } stale)
         {
@@ -210,7 +211,7 @@ internal static partial class DecideCommand
             placed = placed with { Wanted = false };
         }
 
-        // Remove the instance's reported status, because it refers to the previous assignment.
+        // Drop the instance's last reported status, which was for its previous assignment to a node.
         transaction.RemoveStatus(instance);
         transaction.Remove(Tables.OrphanedHomes, transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance));
         transaction.Change(old, placed, "instance.placed");
@@ -246,8 +247,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns what the cluster has recorded about the instance's data folder on the target node, even if the instance was
-    /// removed and left the folder behind. Otherwise an instance that is added again could silently start with outdated data.
+    /// Returns the cluster's record of the instance's data folder on the target node. A folder left by a removed instance counts
+    /// too. Otherwise a re-added instance could silently start with outdated data.
     /// </summary>
     private static (bool IsMade, long Job, long From) HomeOn(StateTransaction transaction, Decision decision, Assignment? old)
     {
@@ -343,7 +344,7 @@ internal static partial class DecideCommand
                 component.RunVersion == old.RunVersion ? old.VersionAssignedMs : AssignedAtMs(transaction, component),
             Verify = component.RunVersion == old.RunVersion ? old.Verify : 0,
             Release = release,
-            // A new program version (RunVersion) restarts the instance anyway, so any pending restart request counts as done.
+            // A new program version restarts the instance anyway, so any pending restart request counts as done.
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
             RestartsChanged =
                 old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
@@ -352,8 +353,8 @@ internal static partial class DecideCommand
         };
         if (next.Rollback.BlocksStart)
         {
-            // Stop all services (parts) of the instance, so that the data copy taken before the update contains every write of
-            // the previous version.
+            // Stop all programs of the instance, so that the data snapshot taken before the update contains every write of the
+            // previous version.
             next = next with { Wanted = false, Unchanged = Assignment.NoParts };
         }
 

@@ -6,23 +6,23 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Manages deleted components. Their versions and data are retained until they expire, so that a rollback can restore both. Data
-/// is deleted only when a purge command is committed to the log. Each node then deletes the component's data from before that
-/// command (<see cref="ComponentTables.EmptyFrom"/>).
+/// Manages deleted components. Their versions and data are kept for a limited time, so that a rollback can restore both. Data is
+/// deleted only after a purge command is committed. Each node then deletes the component's data that is older than that command
+/// (<see cref="ComponentTables.EmptyFrom"/>).
 /// </summary>
 internal static class Deletions
 {
     /// <summary>
-    /// While a deleted component is waiting to expire, the leader writes a command to the log at least this often. Longer gaps in
-    /// the log then reveal that the cluster was down.
+    /// While a deleted component's data is being kept, the leader writes to the Raft log at least this often. A longer gap in the
+    /// log then shows that the cluster was down.
     /// </summary>
     public const long WriteIntervalMs = MsPerHour;
 
     private const long MsPerHour = 3_600_000;
 
     /// <summary>
-    /// The longest gap between two commands in the log that still counts as normal operation. It is twice the interval at which
-    /// the leader writes commands, to allow for a leader change.
+    /// A longer gap between two commands in the log means that the cluster was down. The value is twice the leader's write
+    /// interval, to allow for a leader change.
     /// </summary>
     private const long MaxWriteGapMs = 2 * WriteIntervalMs;
 
@@ -85,12 +85,11 @@ internal static class Deletions
     }
 
     /// <summary>
-    /// Postpones the expiry of all deleted components after an unusually long gap between two commands. Such a gap means that the
-    /// cluster was off or its clocks jumped. The gap must not count towards expiry, or downtime or a wrong time server could
-    /// cause data to be deleted.
+    /// Deleted components are kept until an expiry time. After an unusually long gap between two commands, this method postpones
+    /// those times by the gap. Otherwise downtime or a clock jump could cause data to be deleted.
     /// </summary>
     /// <param name="transaction">The transaction of the first command after the gap.</param>
-    /// <param name="passedMs">Time since the previous command.</param>
+    /// <param name="passedMs">Milliseconds since the previous command.</param>
     public static void AdvanceTime(StateTransaction transaction, long passedMs)
     {
         if (passedMs > MaxWriteGapMs)
@@ -107,8 +106,8 @@ internal static class Deletions
         ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
 
     /// <summary>
-    /// Cancels the expiry of all deleted components after the cluster was recovered or restored. A component that the recovered
-    /// state shows as deleted may have been brought back later, so its data must not be deleted automatically.
+    /// Cancels the automatic removal of deleted components' data. Called after the cluster is recovered or restored, because the
+    /// older state may list a component as deleted although it was undeleted later.
     /// </summary>
     public static void CancelExpiries(StateTransaction transaction) => ChangeExpiries(transaction, _ => 0);
 
@@ -124,7 +123,7 @@ internal static class Deletions
     }
 
     /// <summary>Permanently deletes the retained versions and data of a component that was deleted earlier.</summary>
-    /// <returns>Null if the command is not a purge, or no such deleted component exists.</returns>
+    /// <returns>Null if the command does not ask to erase a deleted component, or there is no such component.</returns>
     public static CommandReply? Purge(StateTransaction transaction, DeleteComponent command)
     {
         if (

@@ -6,9 +6,9 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Keeps derived components consistent with the component that owns them. A derived component is generated to run extra copies of
-/// one of its owner's services (parts) on other nodes (<see cref="SpreadParts"/>). It changes in the same transaction as its
-/// owner, and operators cannot change it directly.
+/// Keeps generated components in step with the component they come from (their owner). A generated component runs extra copies of
+/// one service on other nodes; see <see cref="SpreadParts"/>. It changes in the same transaction as its owner, and operators
+/// cannot change it directly.
 /// </summary>
 internal static class DerivedComponents
 {
@@ -41,8 +41,8 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// Whether the component needs the private network. It does if one of its services (parts) runs on several nodes and must
-    /// reach the component's other services from there.
+    /// Whether the component needs the private network. True if it has several services and one of them runs on more than one
+    /// node, because that service must reach the others.
     /// </summary>
     public static bool NeedsNetwork(Component component) =>
         component is { Deleting: false, Spec.Parts.Count: > 1 } && component.Spec.Parts.Any(part => part.Nodes > 1);
@@ -52,9 +52,9 @@ internal static class DerivedComponents
         + $"command for {derived.Owner}, or change 'nodes' in its file";
 
     /// <summary>
-    /// Creates, updates and deletes the derived components, which run copies of the owner component's services on other nodes.
-    /// Nothing changes while a new version of the owner is still being verified. The other nodes therefore get a version only
-    /// after its 'release' hook has run and it has been healthy.
+    /// Creates, updates and deletes the generated components that run extra copies of the owner's services on other nodes. Does
+    /// nothing while a new version of the owner is being tested. Other nodes thus get a version only after it has run its
+    /// 'release' hook and been healthy.
     /// </summary>
     public static void Follow(StateTransaction transaction, Component owner, bool isRollback)
     {
@@ -85,8 +85,8 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// Deletes the components derived from an owner component. Their versions are not retained, because a rollback of the owner
-    /// creates them again.
+    /// Deletes the components that were generated from the owner component. Their versions are not kept, because a rollback of
+    /// the owner generates them again.
     /// </summary>
     public static void Delete(StateTransaction transaction, string owner, IReadOnlyList<string> except)
     {
@@ -97,8 +97,8 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// When a whole component is stopped, started, paused or restarted, applies the same change to the components derived from
-    /// it.
+    /// Applies a stop, start, pause or restart of a component to its generated components too. These run extra copies of its
+    /// services on other nodes.
     /// </summary>
     public static void Change(StateTransaction transaction, ChangeComponent command)
     {
@@ -111,10 +111,10 @@ internal static class DerivedComponents
     }
 
     /// <summary>
-    /// Handles a failed update of a component that was generated from another component (its owner). Returns the owner and the
-    /// version to roll the owner back to. Returns null if the owner has since been updated again, or has no earlier version.
+    /// Finds what to roll back when the update of a generated component, such as 'shop.web', fails. Returns the original
+    /// component ('shop') and its version to restore. Returns null if the original was updated again or has no earlier version.
     /// </summary>
-    /// <param name="target">The version of the derived component that last ran.</param>
+    /// <param name="target">The last version of the failed, generated component that ran successfully.</param>
     public static (Component Owner, ComponentVersion Previous)? FindOwnerRollback(
         ComponentTables running,
         Component failed,
@@ -143,7 +143,7 @@ internal static class DerivedComponents
         [.. transaction.State.Running.DerivedFrom(owner).Where(item => !item.Deleting)];
 
     /// <summary>
-    /// Whether the name of a derived component is already used by an unrelated component. A deleted component still uses its name
+    /// Whether an unrelated component already has the name that a generated component needs. A deleted component keeps its name
     /// as long as its data can be restored.
     /// </summary>
     private static bool IsTaken(ComponentTables running, ComponentSpec derived)

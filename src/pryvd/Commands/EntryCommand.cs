@@ -42,7 +42,7 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
 /// A command that requires a newer version of pryvd. The node stops applying the log before this command and leaves its state and
 /// applied index unchanged.
 /// </summary>
-/// <param name="Needs">The command set version that the command requires.</param>
+/// <param name="Needs">The cluster version that the command needs.</param>
 public sealed record NewerCommand(LogIndex Index, uint Needs)
 {
     /// <summary>

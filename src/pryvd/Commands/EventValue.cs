@@ -15,12 +15,12 @@ internal static class EventValue
             : Summary(json.Bytes);
 
     /// <summary>
-    /// Reads the old and new values of an event from the variable's history. For a pruned version, only the version number is
-    /// returned, so events never reveal pruned values.
+    /// Reads the old and new value for a variable change event from the variable's history. If a value was pruned from the
+    /// history, only its version number is returned.
     /// </summary>
-    /// <param name="key">The key, in the variable history table, of the variable version that the event refers to.</param>
+    /// <param name="key">The key under which the event's version of the variable is stored in the history table.</param>
     /// <param name="at">The event's log index.</param>
-    /// <param name="find">Looks up a key in the history.</param>
+    /// <param name="find">Looks up a version of a variable by its key in the variable history table.</param>
     public static (Utf8Text Old, Utf8Text New) OfVersion(string key, LogIndex at, Func<string, ExtraVar?> find)
     {
         var colon = key.IndexOf(':');
@@ -31,8 +31,8 @@ internal static class EventValue
 
         return (version == 1 ? default : Shown(version - 1), Shown(version));
 
-        // Ignore versions that were written after the event. They can belong to a different variable of the same name, because
-        // version numbers restart at 1 when a variable is pruned and created again.
+        // Ignore versions written after the event. They may belong to a newer variable of the same name, because version numbers
+        // restart at 1 when a variable is pruned and recreated.
         Utf8Text Shown(long number) =>
             find($"{number}{key[colon..]}") is { } found && found.Index <= at
                 ? From(found.DisplayValue)

@@ -7,7 +7,7 @@ using Pryv.Internal.V1;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Computes the command set version that a command's fields require, from the <c>since</c> and <c>words</c> options in
+/// Computes the cluster version that a command needs, from the <c>since</c> and <c>words</c> options of its fields in
 /// <c>command.proto</c>.
 /// </summary>
 internal static class FieldVersions
@@ -19,7 +19,7 @@ internal static class FieldVersions
 
     /// <param name="ValueVersions">The allowed values of the field, each with the version that introduced it. Null for free text and
     /// numbers.</param>
-    /// <param name="Children">The nested fields that can affect the version.</param>
+    /// <param name="Children">The rules for nested fields that may require a newer cluster version.</param>
     private sealed record FieldRule(
         FieldDescriptor Field,
         uint Since,

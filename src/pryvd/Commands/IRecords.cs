@@ -20,8 +20,8 @@ public interface IRecords
     RetainedEvent? OldestEvent(int number);
 
     /// <summary>
-    /// Returns the n-th oldest request with a stored reply, counting from 0 in order of id creation, or null if there are not
-    /// that many.
+    /// Returns the id of the n-th oldest request whose reply is still stored, or null if there are fewer. Requests are counted
+    /// from 0, by the time their id was created.
     /// </summary>
     RequestId? OldestRequest(int number);
 }

@@ -48,8 +48,8 @@ internal static class IncidentCommand
         && record is { SinceMs: >= 0 and <= Limits.MaxTimeMs, EndedMs: >= 0 and <= Limits.MaxTimeMs };
 
     /// <summary>
-    /// Stores or updates an incident (one occurrence of an alert). The leader's report of the incident and an operator's
-    /// acknowledgement may arrive in either order, and neither overwrites the other.
+    /// Stores an incident, which is one occurrence of an alert. The leader's report and an operator's acknowledgement may arrive
+    /// in either order, and neither overwrites the other.
     /// </summary>
     private static void Put(StateTransaction transaction, IncidentRecord record)
     {

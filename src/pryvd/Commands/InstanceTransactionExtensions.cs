@@ -3,12 +3,12 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Changes to instances that several commands share.</summary>
+/// <summary>Helpers that change instances, shared by several commands.</summary>
 internal static class InstanceTransactionExtensions
 {
     public static string Subject(InstanceId instance) => $"instance/{instance}";
 
-    /// <summary>Stores a changed assignment and emits an event for the change.</summary>
+    /// <summary>Stores a changed assignment of an instance to a node, and emits an event.</summary>
     public static Assignment Change(this StateTransaction transaction, Assignment? old, Assignment item, string kind)
     {
         var next = item with { Changed = transaction.Index };

@@ -14,8 +14,7 @@ namespace Pryvd.Commands;
 internal static class JobCommand
 {
     /// <summary>
-    /// The number of job ids reserved for each epoch (the period between two cluster recoveries). It is far larger than the
-    /// number of jobs in any epoch.
+    /// The number of job ids reserved for the time between two cluster recoveries. This is far more than are ever used.
     /// </summary>
     private const long JobIdsPerEpoch = 1_000_000;
 
@@ -167,8 +166,8 @@ internal static class JobCommand
     }
 
     /// <summary>
-    /// Returns the next job id. Ids must always increase, because a job that moves a data folder stores its id on disk with that
-    /// folder. A cluster recovery or restore may lose the latest ids, so ids continue in a higher range after each recovery.
+    /// Returns the next job id. Ids must always increase, because the id of a move job is stored in the data folder that it
+    /// moved. A cluster recovery or restore may lose the latest ids, so ids then continue in a higher range.
     /// </summary>
     private static long NextId(ClusterState state) =>
         Math.Max(

@@ -131,7 +131,7 @@ public static class JobRecords
             && UserName.IsStorable(text[(text.LastIndexOf('/') + 1)..])
         );
 
-    /// <summary>Returns the job with its mutable fields taken from a validated record.</summary>
+    /// <summary>Returns a copy of the job, updated from a validated record.</summary>
     internal static Job Read(Job job, JobRecord record, string newWork) =>
         job with
         {

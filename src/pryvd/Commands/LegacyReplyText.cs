@@ -3,13 +3,15 @@ using Pryv.Internal.V1;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Converts reply messages between the current wording and that of release 0.4. Replies are replicated, so all nodes must store
-/// the same bytes. A cluster with a command set version below 5 therefore stores the old wording. The text is converted to the
-/// current wording before callers receive it.
+/// Converts reply messages to and from the wording of release 0.4. All nodes must store identical replies, so the old wording is
+/// stored until the cluster version reaches 5. Callers always get the current wording.
 /// </summary>
 public static class LegacyReplyText
 {
-    /// <summary>Pairs of current and old wording. If one phrase contains another, the longer phrase must come first.</summary>
+    /// <summary>
+    /// Reply messages in their current wording, each paired with the wording of older versions. If one phrase contains another,
+    /// the longer one must come first.
+    /// </summary>
     public static readonly IReadOnlyList<(string Current, string Legacy)> Phrases =
     [
         (

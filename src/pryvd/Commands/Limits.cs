@@ -58,9 +58,7 @@ public static class Limits
 
     public const int StatusesInCommand = 4_096;
 
-    /// <summary>
-    /// Maximum length, in characters, of the reason given for a planner decision and of the detail text in an instance status.
-    /// </summary>
+    /// <summary>Maximum length in characters of a planner decision's reason, and of an instance's status text.</summary>
     public const int ReasonCharacters = 500;
 
     /// <summary>Maximum number of running jobs, and also of retained finished jobs.</summary>
@@ -94,7 +92,7 @@ public static class Limits
 
     public const long TokenMaxLifeMs = 30L * 24 * 3_600 * 1_000;
 
-    /// <summary>Maximum number of rows of each kind that are deleted while one command is applied.</summary>
+    /// <summary>Applying one command deletes at most this many old rows of each kind.</summary>
     public const int PrunedEvents = 64;
 
     public const int PrunedRequests = 8;

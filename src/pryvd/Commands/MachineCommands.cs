@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Records the machines that discovery sources list. Also records why a dead node has not been removed from the cluster
-/// automatically.
+/// Stores the machines that discovery sources report. Also stores the reason why a dead node has not been removed from the
+/// cluster automatically.
 /// </summary>
 internal static class MachineCommands
 {

@@ -15,8 +15,8 @@ internal static class MemberCommands
             return rejection;
         }
 
-        // A rejoining node must present a new Raft member id. The exception is an observer (a node outside the Raft group) that
-        // rejoins only to report that its disk was restored to an older state.
+        // A node that rejoins needs a new Raft member id. The exception is a node outside the Raft group that rejoins only to
+        // report that its disk was restored from an old image.
         if (
             (
                 !MemberId.TryParse(command.NewMember, out var member)
@@ -101,9 +101,8 @@ internal static class MemberCommands
 
     private static CommandReply Rejoin(StateTransaction transaction, Node node, MemberId member, RejoinNode command)
     {
-        // Chooses the node's state after the rejoin. A node in maintenance or being drained keeps its state. An observer that
-        // becomes a Raft member also keeps its state, because it already has the cluster's data. Any other node must catch up
-        // before it is ready again.
+        // Choose the node's state after it rejoins. It keeps its state if it is in maintenance or being drained. So does a node
+        // that is newly entering the Raft group, because it already has the cluster's data. Any other node must first catch up.
         var was = node.IsUnresponsive ? node.StateOnReturn : node.State;
         var keepsState = was is NodeState.Maintenance or NodeState.Draining or NodeState.Decommissioning;
         var state = node.State;
@@ -114,8 +113,8 @@ internal static class MemberCommands
 
         if ((!node.Member.IsNone || command.DiskMs > 0) && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth)
         {
-            // The node's disk may have been restored to an older state. Mark the node's replicas as out of sync, so that a
-            // promotion cannot lose writes.
+            // The node's disk may have been restored to an older state. Mark its replicas as out of sync, so that they are not
+            // promoted to primary and cannot lose writes.
             DecideCommand.MarkOutOfSync(transaction, transaction.State.Running.Assignments.On(node.Id));
         }
 

@@ -108,7 +108,7 @@ public static class NodeRecords
     internal static MemberId MemberOf(string text) => MemberId.TryParse(text, out var member) ? member : MemberId.None;
 
     /// <summary>
-    /// Creates a node from a validated record. The tags in the record are treated as tags that the node itself reported.
+    /// Creates a node from a validated protobuf record. The record's tags count as reported by the node itself.
     /// </summary>
     internal static Node NodeOf(NodeRecord record, NodeState state, LogIndex index) =>
         new()

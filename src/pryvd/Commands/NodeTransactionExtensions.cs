@@ -70,8 +70,8 @@ internal static class NodeTransactionExtensions
     }
 
     /// <summary>
-    /// Whether the certificate of an unknown node may have been revoked even though it is not on the revocation list. This is
-    /// possible because expired certificates are removed from that list.
+    /// Whether an unknown node's certificate may have been revoked and later dropped from the revocation list. Expired
+    /// certificates are dropped from that list.
     /// </summary>
     public static bool MayBePrunedRevocation(ClusterState state, DateTimeOffset notAfter) =>
         state.Revoked.Count > Limits.RevokedCertificates - Limits.PrunedEvents

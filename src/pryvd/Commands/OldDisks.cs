@@ -15,8 +15,8 @@ namespace Pryvd.Commands;
 internal static class OldDisks
 {
     /// <summary>
-    /// Records that a node's disk was restored, so that its instance data is older than the standby copies on other nodes. Used
-    /// when the node can keep its Raft membership and does not have to rejoin.
+    /// Records that a node's disk was restored from an old image, so its instance data is older than the standby copies on other
+    /// nodes. Used when the node stays a Raft member and does not have to rejoin.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
@@ -37,7 +37,7 @@ internal static class OldDisks
     }
 
     /// <summary>Marks the node's data folders as outdated if newer data may exist on another node.</summary>
-    /// <param name="node">The node, with the recorded details of its disk restore.</param>
+    /// <param name="node">The node whose disk was restored from an old image.</param>
     /// <param name="standbys">For each instance, the time at which its standby copy was taken, as known to the leader.</param>
     public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {

@@ -3,9 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Commands;
 
-/// <summary>
-/// Maintains the execution history of scheduled instances. Between executions, a scheduled instance has Wanted set to false.
-/// </summary>
+/// <summary>Keeps the run history of instances that have a cron schedule. Between runs, their Wanted flag is false.</summary>
 internal static class ScheduledRuns
 {
     /// <summary>Maximum number of past executions that are retained per instance.</summary>
@@ -68,8 +66,8 @@ internal static class ScheduledRuns
     }
 
     /// <summary>
-    /// Applies a schedule change. Executions that were due before the change are skipped. An instance that previously had no
-    /// schedule is stopped.
+    /// Applies a change of an instance's cron schedule. Runs that were due before the change are skipped. If the instance had no
+    /// schedule before, it is stopped.
     /// </summary>
     public static Assignment Updated(StateTransaction transaction, Assignment old, Assignment next) =>
         next.Spec.Schedule == old.Spec.Schedule

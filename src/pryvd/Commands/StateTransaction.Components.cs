@@ -6,12 +6,12 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Changes to the rows of components and instances, which depend on each other. A spec is retained as long as an assignment
-/// refers to it.
+/// Updates components and instances together, because they depend on each other. An old spec is kept as long as an instance uses
+/// it.
 /// </summary>
 internal sealed partial class StateTransaction
 {
-    /// <summary>Stores a component. The previous spec is retained while an assignment still refers to that spec.</summary>
+    /// <summary>Stores a component. Its previous spec is kept while any instance still uses it.</summary>
     public void Put(Component component)
     {
         var old = State.Running.Components.GetValueOrDefault(component.Name);

@@ -5,13 +5,13 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
 
-/// <summary>Changes to the user directory. Only the number of users per instance is kept in memory.</summary>
+/// <summary>Changes to the records of end users. Only their number per instance is kept in memory.</summary>
 internal sealed partial class StateTransaction
 {
     /// <summary>
-    /// The cluster's epoch (which increases with each recovery) and the index of this log entry. The value is stored with each
-    /// user that the entry creates. Null if the cluster has never been recovered or restored. Also null if the cluster may
-    /// contain nodes of release 0.3, which do not store this value.
+    /// The position to store with each user that this log entry creates: the cluster's epoch (which increases with each recovery)
+    /// and the log index. Null if the cluster has never been recovered or restored, or may contain nodes of release 0.3, which do
+    /// not store it.
     /// </summary>
     public string? CreationPosition =>
         State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
@@ -52,11 +52,11 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Deletes old tombstones of removed users. One summary tombstone without a user name is kept for each instance. It warns
-    /// that data restored from an older copy may still contain removed users.
+    /// Deletes old tombstones of removed users. For each instance, one nameless tombstone is kept in their place. It warns that
+    /// data restored from an older copy may still contain removed users.
     /// </summary>
-    /// <param name="rows">Keys of the tombstones.</param>
-    /// <param name="beforeMs">All users with these tombstones were removed before this time.</param>
+    /// <param name="rows">The row keys of the removed-user records to delete.</param>
+    /// <param name="beforeMs">A time before which all of these users were removed.</param>
     public void PruneTombstones(IReadOnlyCollection<string> rows, long beforeMs)
     {
         foreach (var row in rows)

@@ -38,7 +38,7 @@ internal sealed partial class StateTransaction
     /// <summary>Number of events that this command has emitted so far.</summary>
     public int EventCount { get; private set; }
 
-    /// <summary>The request whose reply is stored, or null if the command had no request id.</summary>
+    /// <summary>The id of the request for which this command stored a reply, or null if the command had no request id.</summary>
     public RequestId? Remembered { get; private set; }
 
     public void SetTimeBack(long timeMs) => State = State with { TimeMs = timeMs };
@@ -97,7 +97,7 @@ internal sealed partial class StateTransaction
 
     /// <summary>
     /// Reloads the cluster settings from the variables. If the timeout for declaring a node dead was lowered, the old value is
-    /// recorded too. Nodes may still hold leases that are based on the old timeout.
+    /// also stored, because nodes may still hold leases that are based on it.
     /// </summary>
     public void UseSettingsFromVars()
     {
@@ -110,8 +110,8 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Records the current time as the time of a backup. The subject is an instance, the cluster state or the scheduled backup.
-    /// If the table of backup times is full, its oldest entry is dropped, which normally belongs to a removed instance.
+    /// Stores the current time as the last backup time of an instance, of the cluster state, or of the backup schedule. If the
+    /// table is full, its oldest entry is dropped; that entry normally belongs to a removed instance.
     /// </summary>
     public void PutBackup(string subject)
     {
@@ -123,7 +123,7 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>Emits an event about a change. The old and new values are JSON text or empty.</summary>
-    /// <param name="cause">The reason, or null to use the command's cause.</param>
+    /// <param name="cause">The reason to record in the event, or null to use the reason given in the command.</param>
     public void Emit(string kind, string subject, string old, string @new, string? cause = null)
     {
         var item = NextEvent(kind, new EventSubject(subject), Utf8Text.From(old), Utf8Text.From(@new)) with

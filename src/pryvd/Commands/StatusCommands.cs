@@ -13,8 +13,8 @@ namespace Pryvd.Commands;
 internal static class StatusCommands
 {
     /// <summary>
-    /// Records the instance statuses that nodes report. A status is rejected if it refers to an outdated assignment or to an
-    /// instance on another node. The reply lists the indexes of the rejected statuses.
+    /// Records the instance statuses that nodes report. A status is rejected if it is out of date or the instance is on another
+    /// node. The reply lists the indexes of the rejected statuses.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordStatuses command)
     {
@@ -120,8 +120,8 @@ internal static class StatusCommands
         {
             transaction.Change(assignment, assignment with { Release = 0 }, "instance.released");
 
-            // Write to the component only if its 'release' hook is still pending. Otherwise, after a rollback, the write could
-            // wrongly mark the hook of the restored version as pending.
+            // Update the component only if its 'release' hook is still pending. After a rollback, this write could otherwise make
+            // the restored version's hook pending again.
             if (transaction.State.Running.Components[instance.Component] is { IsReleasePending: true } component)
             {
                 transaction.Put(component with { Released = assignment.RunVersion, Changed = transaction.Index });
@@ -163,8 +163,8 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Whether the reported status describes the same situation as the previous status, so that the "since" timestamp is kept.
-    /// The timestamp is reset by a new state, a new version, a restart or the end of a 'release' hook.
+    /// Whether the instance's "since" timestamp is kept. It is reset by a new state, a new version, a restart or the end of a
+    /// 'release' hook.
     /// </summary>
     private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) =>
         old.State == state

@@ -74,8 +74,8 @@ internal static class TokenCommands
     }
 
     /// <summary>
-    /// Adjusts token expiry times when the cluster time is set back. Valid tokens keep their remaining lifetime. A token becomes
-    /// valid again if it was created before the clock went wrong and expired only because of the wrong clock.
+    /// Adjusts token expiry times when a wrong cluster time is set back. Valid tokens keep their remaining lifetime. A token that
+    /// expired only because of the wrong time becomes valid again.
     /// </summary>
     public static void SetTimeBack(StateTransaction transaction, long fromMs, long toMs)
     {
@@ -110,8 +110,8 @@ internal static class TokenCommands
     }
 
     /// <summary>
-    /// Deletes unusable tokens when the limit is reached: expired tokens first, then the oldest used or revoked tokens. Until
-    /// then, used tokens are retained to answer join retries.
+    /// When the token limit is reached, deletes expired tokens first, then the oldest used or revoked ones. Used tokens are kept
+    /// until then, so that a node can retry its join.
     /// </summary>
     private static void PruneIfFull(StateTransaction transaction)
     {

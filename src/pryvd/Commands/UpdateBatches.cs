@@ -4,12 +4,12 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Tracks update batches. A batch is a set of components that were changed by one command. The components of a batch are rolled
-/// back together, and each waits for the 'release' hooks (such as database migrations) of the others.
+/// Tracks the components that one command updated together. They are rolled back together, and each waits for the others'
+/// 'release' hooks, such as database migrations.
 /// </summary>
 internal static class UpdateBatches
 {
-    /// <param name="before">The components before the command.</param>
+    /// <param name="before">The components as they were before the command was applied.</param>
     public static void AfterPut(StateTransaction transaction, ComponentTables before, PutComponent command)
     {
         if (transaction.State.Cluster!.ClusterVersion < CommandVersions.Fifth)
@@ -34,8 +34,8 @@ internal static class UpdateBatches
             return;
         }
 
-        // If a component is changed again during its update, it stays in its existing batch. The other components in the command
-        // join that batch.
+        // Components that are updated together form a batch. If one of these components is still in an earlier update, it keeps
+        // its batch, and the others join that batch.
         var unfinished = updating.Find(component =>
             component.Batch > 0 && before.Components.GetValueOrDefault(component.Name) is { Update.IsTrial: true }
         );

@@ -9,7 +9,9 @@ namespace Pryvd.Commands;
 /// <summary>Applies the steps of a component's update, whether the leader decides them or an operator requests them.</summary>
 internal static class UpdateSteps
 {
-    /// <summary>Applies the step and returns null, or returns the reason for rejecting it.</summary>
+    /// <summary>
+    /// Applies one step of a component's update. Returns null on success, or the reason for rejecting the step.
+    /// </summary>
     public static string? Apply(StateTransaction transaction, UpdateStep step)
     {
         var component = transaction.State.Running.Components.GetValueOrDefault(step.Component);
@@ -110,8 +112,7 @@ internal static class UpdateSteps
 
         if (DerivedComponents.FindOwnerRollback(transaction.State.Running, component, previous) is var (owner, ownerVersion))
         {
-            // This component was generated from another component (its owner), so roll back the owner instead. That rolls back
-            // this component too.
+            // This component was generated from another one, so roll that one back instead. This component follows automatically.
             transaction.SetOutcome(component, VersionOutcome.Failed, reason);
             (component, previous) = (owner, ownerVersion);
         }
@@ -158,8 +159,8 @@ internal static class UpdateSteps
     }
 
     /// <summary>
-    /// Clears the flag that asks canary instances to verify the new version. A canary that restarts later is then treated like
-    /// any other instance.
+    /// Clears the flag that makes canary instances verify the new version. If a canary restarts later, it is treated like any
+    /// other instance.
     /// </summary>
     private static void ClearVerification(StateTransaction transaction, Component component)
     {

@@ -279,9 +279,7 @@ internal static class UserCommands
             || transaction.State.Running.Assignments.Find(new InstanceId(component.Name, ordinal)) is not null
         );
 
-    /// <summary>
-    /// Picks the instance with the fewest users. If that instance is not suitable, picks the one with the second fewest.
-    /// </summary>
+    /// <summary>Picks the instance with the fewest users or, if that one is unsuitable, the runner-up.</summary>
     private static int PickLeastLoaded(PriorityQueue<int, (long Users, int Ordinal)> candidates, Func<int, bool> isSuitable)
     {
         candidates.TryDequeue(out var ordinal, out var count);

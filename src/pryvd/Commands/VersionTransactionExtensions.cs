@@ -53,7 +53,7 @@ internal static class VersionTransactionExtensions
         }
     }
 
-    /// <summary>Records the outcome of the current version.</summary>
+    /// <summary>Records whether the update to the component's current version succeeded.</summary>
     public static void SetOutcome(this StateTransaction transaction, Component item, VersionOutcome outcome, string reason)
     {
         if (transaction.State.Running.Versions.Find(item.Name, item.Version) is { } stored)
@@ -119,7 +119,7 @@ internal static class VersionTransactionExtensions
 
     /// <summary>
     /// Whether the component's current version is fully rolled out. If an update changed only the health checks, the instances
-    /// must also have passed the new checks. Until 0.6: nodes of release 0.2 do not wait for the new checks to pass.
+    /// must have passed the new checks. Until 0.6: nodes running 0.2 do not wait for that.
     /// </summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None

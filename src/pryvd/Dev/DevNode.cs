@@ -37,8 +37,8 @@ internal sealed class DevNode : IDisposable
     private readonly GrpcChannel _channel;
 
     /// <summary>
-    /// The exited daemon processes of this node. They are kept so that their pipes stay open until the cluster stops. Closing a
-    /// pipe would make the helper shell that watches it stop this node's instances.
+    /// This node's earlier daemon processes, which have exited. They are kept until the cluster stops, so that their pipes stay
+    /// open. A helper shell watches each pipe, and stops this node's instances when it closes.
     /// </summary>
     private readonly List<Process> _exited = [];
     private Process _process;
@@ -79,8 +79,8 @@ internal sealed class DevNode : IDisposable
     public Components.ComponentsClient Components => new(_channel);
 
     /// <summary>
-    /// Whether the Unix socket paths in this folder fit the length limit. Only the socket path of the guard process is checked,
-    /// because it is the longest.
+    /// Whether Unix socket paths in this folder fit the length limit. Only the longest one, that of the guard process, is
+    /// checked.
     /// </summary>
     public static bool Fits(string folder) => GuardSocket.Fits(GuardFolder.In(DataOf(folder, 1)).DefaultSocket);
 

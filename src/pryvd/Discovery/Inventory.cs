@@ -19,7 +19,7 @@ public static class Inventory
     private const int MaxCharacters = MachineList.MaxBytes;
 
     /// <summary>Merges a discovery source's response into its stored machine list.</summary>
-    /// <param name="known">The previously stored list.</param>
+    /// <param name="known">The machine list that was stored for this discovery source.</param>
     /// <param name="listing">The discovery source's latest response.</param>
     /// <param name="isNode">Whether a node with the given name exists.</param>
     /// <param name="nowMs">The cluster time.</param>

@@ -10,7 +10,7 @@ namespace Pryvd.Guard;
 /// restrictions of the daemon's systemd unit. Used only by the main thread.
 /// </summary>
 /// <param name="marker">
-/// A random id that identifies the processes started by this guard process, in case several guards run on one machine.
+/// A random id that marks the processes started by this supervisor, in case several supervisors run on one machine.
 /// </param>
 internal sealed class CommandRuns(string marker)
 {
@@ -30,8 +30,7 @@ internal sealed class CommandRuns(string marker)
             : -1;
 
     /// <param name="alive">
-    /// The running programs of all instances. A command for an isolated clone of a component is run in the Linux namespaces of
-    /// that clone's programs.
+    /// The running programs of all instances. Needed to run a command inside the Linux namespaces of an isolated clone.
     /// </param>
     /// <exception cref="GuardException">The command could not be started.</exception>
     public void Start(GuardCommand request, GuardCaller caller, ulong id, IEnumerable<Run> alive)

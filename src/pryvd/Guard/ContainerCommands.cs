@@ -18,16 +18,15 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     private const int MaxCommands = 200;
 
     /// <summary>
-    /// Maximum number of commands per container for which the container engine has not responded. The limit keeps repeated health
-    /// checks from piling up. It is greater than 1, so that after a hook gets no response, a second hook can still run to undo
-    /// the first.
+    /// Maximum number of unanswered commands per container, so that health checks do not pile up in the container engine. It is
+    /// more than 1, so that a second hook can undo a hook that got no answer.
     /// </summary>
     internal const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;
 
     private readonly List<(GuardCaller Caller, ulong Id, ContainerCommand Command)> _running = [];
 
-    // Commands that were already reported as finished to the caller, but may still be queued in the container engine.
+    // Commands that were reported as finished but may still be queued in the container engine.
     private readonly List<ContainerCommand> _inDoubt = [];
     private long _startedCount;
 

@@ -43,7 +43,8 @@ internal static class ExecutableCheck
     public static void Require(string executable, SystemUser? user)
     {
         RequirePath(executable);
-        // A noexec mount applies to every user, so it can always be checked.
+        // Permissions are checked only if the program runs as the current user. A noexec mount affects every user, so it is
+        // always checked.
         if ((user is null ? FindError(executable) : FindMountError(executable)) is { } fault)
         {
             throw new GuardException($"{executable} could not be started: {fault}");

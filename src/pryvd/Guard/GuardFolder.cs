@@ -96,8 +96,8 @@ internal sealed record GuardFolder(string Path)
     }
 
     /// <summary>
-    /// Returns the random id that identifies the processes started by this guard process, in case several guards run on one
-    /// machine. The id is created on first use.
+    /// Returns this guard process's random id, creating it on first use. The id marks the processes that it starts, because
+    /// several guards may run on one machine.
     /// </summary>
     public string GetOrCreateMarker()
     {

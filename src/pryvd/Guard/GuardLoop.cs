@@ -45,8 +45,8 @@ internal sealed class GuardLoop(
             PollOnce();
         }
 
-        // Wait for systemd units that have a lease and are still starting. They must be stopped together with all other processes
-        // that have a lease.
+        // Wait for systemd units that are still starting and hold a lease, so that they are stopped with all other leased
+        // processes.
         for (
             var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds;
             runs.IsStartingLeasedUnit && BootClock.NowMs() < end;
@@ -75,8 +75,8 @@ internal sealed class GuardLoop(
     }
 
     /// <summary>
-    /// Returns the processes to stop when the guard process exits. If the machine is shutting down, all are stopped. Otherwise
-    /// only those that need a lease to run are stopped.
+    /// Returns the instance processes to stop when the guard process exits. During a machine shutdown, that is all of them.
+    /// Otherwise it is only those that need a lease.
     /// </summary>
     private List<Run> RunsToStop()
     {

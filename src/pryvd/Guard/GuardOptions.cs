@@ -13,8 +13,8 @@ public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
     public const string DefaultDataDir = "/var/lib/pryvd";
 
     /// <summary>
-    /// Parses a normal command line for the guard process. The CLI's parser is avoided, because it would account for a third of
-    /// that process's memory. Returns null for any other command line, which the CLI then handles.
+    /// Parses the usual command line of the guard process, which supervises the instances. The full CLI parser is avoided,
+    /// because it would take a third of that process's memory. Returns null for other command lines, which the CLI then handles.
     /// </summary>
     public static GuardOptions? Read(IReadOnlyList<string> arguments)
     {

@@ -16,7 +16,7 @@ namespace Pryvd.Guard;
 [SupportedOSPlatform("linux")]
 public static class GuardProcess
 {
-    /// <summary>The text that a guard process started in the background prints when it is ready.</summary>
+    /// <summary>The line that the guard process prints when it is ready, if it was started in the background.</summary>
     public const string Ready = "ready";
 
     private const int LockTimeoutMs = 2_000;

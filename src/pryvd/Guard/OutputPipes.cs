@@ -3,9 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The two named pipes for the stdout and stderr of an instance's process. That process also holds the pipes open for reading. It
-/// therefore gets no SIGPIPE if the guard process, which reads the pipes, dies. Unread output stays in the pipes until the guard
-/// process restarts.
+/// The named pipes for the stdout and stderr of an instance's process. The process also holds them open for reading, so it gets
+/// no SIGPIPE if the guard process dies. Output waits in the pipes until the guard process restarts.
 /// </summary>
 internal sealed class OutputPipes : IDisposable
 {

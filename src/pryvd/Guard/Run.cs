@@ -45,8 +45,8 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool HasSettings => Record.KillMode.Length > 0;
 
     /// <summary>
-    /// Whether a stop ends only the main process and leaves its children running. Always false for an instance that needs a lease
-    /// to run.
+    /// Whether stopping the instance kills only its main process and leaves the children running. Always false if the instance
+    /// needs a lease.
     /// </summary>
     public bool LeavesOthers => Record.KillMode is "process" or "none" && !IsLeased;
 
@@ -62,7 +62,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// <summary>Supervises the container. Null if the program does not run in a container.</summary>
     public ContainerSupervisor? Supervisor { get; set; }
 
-    /// <summary>Which deadline (lease or grace period) caused the container's main process to be killed, if any.</summary>
+    /// <summary>Why the container's main process was killed, if it was: its lease or its grace period expired.</summary>
     public FenceCause Killed { get; set; }
 
     /// <summary>
@@ -100,7 +100,6 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
 
     public bool HasLostLease => IsLeased && Record.Run.LeaseEndBootMs <= BootClock.NowMs();
 
-    /// <summary>Replaces the set of processes to wait for.</summary>
     public void Await(IEnumerable<ProcessHandle> remaining)
     {
         Remaining.ToList().ForEach(process => process.Dispose());

@@ -4,9 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Takes over the processes that a previous guard process left running. Processes that need a lease are killed, and the others
-/// are monitored again. A process is recognized by its recorded start time. If that time was not recorded before the crash, an
-/// identifying environment variable is used instead.
+/// Takes over the processes left running by the previous guard process. Those that need a lease are killed, and the rest are
+/// monitored again. A process is recognized by its start time or, if that was not saved, by an environment variable.
 /// </summary>
 internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 {
@@ -49,8 +48,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 
         if (!IsOfThisBoot(record) && record.Run.End is { } end)
         {
-            // The program ended before the last reboot. Shift its timestamps, which count from the previous boot and would
-            // otherwise appear to be in the future.
+            // The program ended before the last reboot. Its timestamps count from the previous boot, so shift them or they would
+            // appear to be in the future.
             record.Run.StartedBootMs -= end.EndedBootMs;
             end.EndedBootMs = 0;
         }
@@ -87,8 +86,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
             return;
         }
 
-        // Other processes in the process group may have outlived the main process. Look for them only if the main process's pid
-        // is unused, because the kernel reuses that pid only after the whole group has exited.
+        // Other processes in the group may have outlived the main process. If its pid is in use again, they have all exited,
+        // because the kernel reuses the pid only then.
         if (IsOfThisBoot(run.Record) && ProcessTable.Find(run.Record.Run.Pid) is null)
         {
             if (!run.IsLeased)
@@ -124,8 +123,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // Recovers the pid of a process if the previous guard process died after starting it but before recording its pid. Searches
-    // for the Unix session leader that has the process's identifying environment variable.
+    // Finds the pid of a process that the previous guard process started but did not record before it died. Looks for a session
+    // leader that has the process's marker environment variable.
     private void FindProcess(RunKey key, GuardRecord record)
     {
         if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsStartingUnit(record))

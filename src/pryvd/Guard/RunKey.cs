@@ -4,20 +4,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Guard;
 
-/// <summary>Identifies one start of one instance.</summary>
+/// <summary>Identifies a single launch of an instance's process.</summary>
 /// <param name="Ordinal">The instance's <see cref="InstanceId.Number"/>.</param>
-/// <param name="Part">The instance's <see cref="InstanceId.Part"/>.</param>
+/// <param name="Part">The name of one of the instance's programs; see <see cref="InstanceId.Part"/>.</param>
 internal sealed record RunKey(string Component, int Ordinal, long Run, string Part = "")
 {
     private const int MaxNameLength = 64;
 
-    // The character that precedes the name of an instance's service (part) in file names. It cannot occur in component or service
-    // names.
+    // Separates the service name from the rest of a file name. It cannot occur in component or service names.
     private const char PartSeparator = '@';
 
     /// <summary>
-    /// The file name for the records of this process start. The name is also part of the environment variable that identifies the
-    /// started processes.
+    /// The base name of the files kept for this process, such as core.0.17. It also appears in an environment variable that
+    /// identifies the process and its children.
     /// </summary>
     public string FileName =>
         string.Create(

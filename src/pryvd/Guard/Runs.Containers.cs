@@ -17,7 +17,7 @@ internal sealed partial class Runs
     // Maximum length of an error reason, because a process record is limited to 4 KiB.
     private const int MaxReasonLength = 500;
 
-    /// <summary>Receives reports from the container supervisors.</summary>
+    /// <summary>Receives the results from the threads that supervise containers.</summary>
     public Inbox Inbox { get; } = new();
 
     /// <summary>Called when a container starts running or its error changes.</summary>
@@ -28,9 +28,9 @@ internal sealed partial class Runs
     private IEnumerable<Run> Starting =>
         _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
 
-    // The programs whose processes must be searched for and killed, even outside their process group. These are systemd units
-    // with an expired lease, and starting containers that should no longer run. Units that are stopping normally are excluded,
-    // because their own stop settings apply.
+    // Programs that must be killed, including any processes outside their process group: systemd units whose lease has expired,
+    // and containers that are still starting but no longer wanted. A unit that is stopping normally is left to its own stop
+    // settings.
     private IEnumerable<Run> Unwanted =>
         _runs.Values.Where(run =>
             run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false })

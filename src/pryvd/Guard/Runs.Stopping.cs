@@ -54,7 +54,7 @@ internal sealed partial class Runs
     }
 
     /// <summary>
-    /// Takes over the remaining processes of an instance whose main process exited while the guard process was not running.
+    /// Takes over an instance's leftover processes, if its main process exited while no supervisor was running.
     /// </summary>
     public void AdoptRemaining(Run run)
     {

@@ -103,7 +103,8 @@ internal sealed partial class Runs
     }
 
     /// <summary>
-    /// Removes the record of a unit that failed to start. No process of the unit may survive, even while systemd is unresponsive.
+    /// Forgets a systemd unit that failed to start. Makes sure that none of its processes survives, even if systemd does not
+    /// respond.
     /// </summary>
     private GuardReply OnStartFailed(Run run, GuardException rejection, ulong id)
     {
@@ -118,8 +119,7 @@ internal sealed partial class Runs
     }
 
     /// <summary>
-    /// Finds the units that should have stopped but that systemd has not stopped yet. Returns the environment variables that
-    /// identify their processes.
+    /// Returns the environment variables that mark the processes of systemd units that should have stopped but have not.
     /// </summary>
     private HashSet<string> PendingUnitMarkers()
     {
@@ -148,7 +148,7 @@ internal sealed partial class Runs
         OnStarted(run);
         if (run.Record.StopAsked)
         {
-            // Sends the stop signal now. The stop was requested earlier, when the unit had no process yet.
+            // A stop was requested before the unit had a process. Send the stop signal now.
             Stop(run.Key, run.StopPolicy.Signal, run.StopPolicy.GraceMs);
         }
     }
@@ -167,9 +167,8 @@ internal sealed partial class Runs
         );
 
     /// <summary>
-    /// Stops a systemd unit according to its own settings. If the unit has stop commands, systemd runs them. Otherwise the
-    /// processes are signalled according to KillMode. During a machine shutdown, signals are always used, because systemd would
-    /// delay the stop commands until the guard process has exited.
+    /// Stops a systemd unit with its own stop commands or, if it has none, with signals according to KillMode. During a machine
+    /// shutdown only signals are used, because systemd would not run the commands until the guard process had exited.
     /// </summary>
     private void StopBySettings(Run run, int signal) => RunOnThread(run, () =>
         {

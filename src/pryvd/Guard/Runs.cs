@@ -14,8 +14,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     private const int SaveRetryIntervalMs = 1_000;
 
     /// <summary>
-    /// Name of the environment variable that marks all processes from one start of an instance, including processes that leave
-    /// its Unix session.
+    /// The environment variable that marks all processes of one launch of an instance, even those that leave its Unix session.
     /// </summary>
     public const string MarkerVariable = "PRYVD_RUN";
 
@@ -183,9 +182,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>
-    /// Handles the exit of an instance's main process, or of another of its processes that outlived the main process.
-    /// </summary>
+    /// <summary>Handles the exit of an instance's main process, or of a process that outlived it.</summary>
     public void ProcessEnded(Run run)
     {
         if (run.IsUnit)

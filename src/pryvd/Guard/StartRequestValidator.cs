@@ -2,7 +2,6 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Guard;
 
-/// <summary>Validates a start request before anything is done for it.</summary>
 internal static class StartRequestValidator
 {
     private const int MaxFiles = 100;

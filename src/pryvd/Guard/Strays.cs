@@ -15,21 +15,21 @@ internal sealed class Strays(GuardLog log)
     private readonly HashSet<int> _killed = [];
 
     /// <summary>
-    /// Registers the environment variable that identifies the processes of an ended program, so that the next scan kills any that
-    /// are left.
+    /// Adds the environment variable that marks an ended program's processes. The next scan kills any that are left.
     /// </summary>
     public void Add(string marker) => _markers.Add(marker);
 
     /// <summary>
-    /// Kills all processes that have one of the registered or given environment variables, in a single scan of the process table.
+    /// Kills all processes that are marked by one of the registered or given environment variables. Scans the process table only
+    /// once.
     /// </summary>
     /// <param name="starting">
-    /// The environment variables that identify programs which should no longer run but are still starting. Their processes may
-    /// appear at any time.
+    /// Identifies, by environment variable, the programs that must be killed but are still starting. Their processes may appear
+    /// at any time.
     /// </param>
     /// <param name="lasting">
-    /// The identifying environment variables of units that systemd has not stopped yet. Stopping may be slow, so these are
-    /// checked only once a second.
+    /// Identifies, by environment variable, the systemd units that are still stopping. Stopping may be slow, so these are checked
+    /// only once a second.
     /// </param>
     public void Kill(IEnumerable<string> starting, IReadOnlySet<string> lasting)
     {

@@ -5,10 +5,9 @@ internal static class SystemdRun
 {
     /// <summary>Returns the options that make systemd-run pass on a command's arguments unchanged.</summary>
     /// <remarks>
-    /// From systemd 258 on, <c>systemd-run --scope</c> expands <c>${NAME}</c> in the arguments by default. The option that
-    /// prevents this exists since 254, and older versions reject it. To detect support, this method searches the executable for
-    /// the option's name. It does not run systemd-run to ask for the version, because the main thread must not wait for a child
-    /// process.
+    /// From systemd 258 on, <c>systemd-run --scope</c> expands <c>${NAME}</c> in arguments. The option that turns this off exists
+    /// since 254, and older versions reject it. Support is detected by searching the executable for the option's name, because
+    /// the main thread must not wait for a child process.
     /// </remarks>
     public static string[] LiteralArgumentOptions(string executable)
     {

@@ -1,11 +1,13 @@
 namespace Pryvd.Health;
 
 /// <summary>
-/// The cluster time, which is used for command timestamps, token expiry, event pruning and certificate renewal. It follows the
-/// nodes' clocks, but accepts a large jump only after the jump has persisted, because a time server may be wrong temporarily.
+/// The cluster-wide clock, used for command timestamps, token expiry, event pruning and certificate renewal. It follows the
+/// nodes' clocks, but accepts a large jump only once it has persisted, because a time server may be briefly wrong.
 /// </summary>
-/// <param name="AtMs">The cluster time at the instant <paramref name="Passed"/>, in milliseconds since 1970-01-01 UTC.</param>
-/// <param name="Passed">The reading of the monotonic clock at which the cluster time was recorded.</param>
+/// <param name="AtMs">
+/// The cluster time when the monotonic clock showed <paramref name="Passed"/>, in milliseconds since 1970-01-01 UTC.
+/// </param>
+/// <param name="Passed">The value of the monotonic clock when the cluster time was recorded.</param>
 /// <param name="IsAhead">
 /// Whether the cluster time is ahead of the nodes' clocks. If so, the cluster time advances at half speed until the clocks catch
 /// up. The cluster time cannot simply be set back, because command timestamps must not decrease.
@@ -65,8 +67,8 @@ public sealed record ClusterTime(
     }
 
     /// <summary>
-    /// Returns the median of the nodes' clocks, so that a few wrong clocks have no effect. With an even count, returns whichever
-    /// of the two middle values is closer to the current cluster time.
+    /// Returns the median of the nodes' clocks, so that a few wrong clocks have no effect. Of two middle values, the one closer
+    /// to the cluster time wins.
     /// </summary>
     private static long Median(IEnumerable<long> clocksMs, long nowMs)
     {

@@ -5,7 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The node reports that this leader has received since it was elected. The data is approximate and is not replicated.
+/// The latest report from each node, as received by this leader since its election. The data is approximate and is not
+/// replicated.
 /// </summary>
 public sealed record ClusterView
 {
@@ -16,7 +17,7 @@ public sealed record ClusterView
 
     private ImmutableDictionary<NodeId, NodeView> Nodes { get; init; } = ImmutableDictionary<NodeId, NodeView>.Empty;
 
-    /// <summary>The nodes that are expected to report, and since when.</summary>
+    /// <summary>The nodes from which a report is expected, each with the time at which the wait began.</summary>
     private ImmutableDictionary<NodeId, TimeSpan> Awaited { get; init; } = ImmutableDictionary<NodeId, TimeSpan>.Empty;
 
     public static ClusterView Create(TimeSpan now) => new(now);
@@ -25,9 +26,8 @@ public sealed record ClusterView
     /// <param name="now">When the report arrived.</param>
     /// <param name="applied">The leader's applied index.</param>
     /// <param name="reportInterval">
-    /// The normal maximum time between two reports of a node. It determines how far the node is expected to have applied the log.
-    /// If the node reports within this time, the expected index is the leader's applied index at the previous report. Otherwise
-    /// it is the leader's current applied index.
+    /// The longest normal time between two reports of a node. A node that reports on time is expected to have applied what the
+    /// leader had applied at its previous report. A late node is expected to have applied what the leader has applied now.
     /// </param>
     public ClusterView Observe(
         NodeReport report,
@@ -87,9 +87,8 @@ public sealed record ClusterView
     }
 
     /// <summary>
-    /// Whether the node has confirmed that the instance stopped as requested. Three conditions must hold. The node has applied
-    /// the log up to the instance's latest assignment and status. The node's report agrees with that status. The report does not
-    /// request a lease for the instance.
+    /// Whether the node has confirmed that the instance stopped. The node must have seen the instance's latest assignment and
+    /// status, report the same status, and no longer request a lease for it.
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted

@@ -15,8 +15,8 @@ public sealed record DiskSpaceTrend
     private const long MaxFillingThreshold = 10_240 * Mebibyte;
 
     /// <summary>
-    /// Upper limit for the free space below which a disk counts as full. It equals the space that the daemon leaves free when it
-    /// writes artifacts and copies of instance data.
+    /// Cap on the free-space threshold for a full disk. It equals the space that the daemon leaves free when it writes artifacts
+    /// and copies of instance data.
     /// </summary>
     private const long MaxFullThreshold = 64 * Mebibyte;
 
@@ -79,7 +79,7 @@ public sealed record DiskSpaceTrend
 
     /// <summary>Returns the warning for operators, or null while there is enough space.</summary>
     /// <param name="node">The node's name.</param>
-    /// <param name="taken">A description of what uses most of the space.</param>
+    /// <param name="taken">A description of what takes up most of the disk space.</param>
     public NodeCondition? ToCondition(string node, string taken)
     {
         var forecast =

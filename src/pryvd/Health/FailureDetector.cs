@@ -52,8 +52,8 @@ public static class FailureDetector
     }
 
     /// <summary>
-    /// Whether the node had caught up with the Raft log when it sent its latest report. The node only needs the entries that were
-    /// committed before its previous report, because a node in a busy cluster always lags slightly.
+    /// Whether the node had caught up with the Raft log at its latest report. In a busy cluster every node lags slightly, so it
+    /// only needs the entries that were committed before its previous report.
     /// </summary>
     public static bool HasCaughtUp(NodeView node, long applied) => Math.Min(applied, node.Due) - node.Applied < MaxLag;
 
@@ -86,8 +86,8 @@ public static class FailureDetector
         || node is { State: NodeState.Commissioning, Transitions: > 1 };
 
     /// <summary>
-    /// Returns how long the node's report is overdue. If the node announced a planned stop of its daemon and has not reported
-    /// since restarting, the time allowed for that stop is subtracted.
+    /// Returns how long the node's report is overdue. Time granted for a planned daemon stop is subtracted until the node reports
+    /// again after the restart.
     /// </summary>
     private static TimeSpan SilenceOf(Node node, ClusterState state, ClusterView view, TimeSpan now) =>
         view.Find(node.Id) is { Stopping: false }
@@ -161,7 +161,7 @@ public static class FailureDetector
 /// <summary>A node's next state, and why.</summary>
 public sealed record StateVerdict(Node Node, NodeState To, string Cause);
 
-/// <summary>The node state changes that result from one run of failure detection.</summary>
+/// <summary>The node state changes that one pass of the failure detector decided on.</summary>
 /// <param name="Paused">Why failure detection is paused, or null if it is not paused.</param>
 public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused);
 

@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The timeouts that are derived from the dead timeout (the time without reports after which a node is declared dead). All are
-/// measured on monotonic clocks, and each clock may drift by <see cref="Drift"/>.
+/// Timeouts that follow from the time after which a silent node is declared dead. All use monotonic clocks, each of which may
+/// drift by <see cref="Drift"/>.
 /// </summary>
 public sealed record HealthTiming
 {
@@ -26,14 +26,14 @@ public sealed record HealthTiming
     public TimeSpan Dead { get; }
 
     /// <summary>
-    /// The configured time without reports after which a node is declared dead. When the setting is lowered, the report interval
-    /// and new leases use the new value immediately.
+    /// The configured time without reports after which a node is declared dead. If it is lowered, new leases and the report
+    /// interval use the new value at once.
     /// </summary>
     private TimeSpan Configured { get; }
 
     /// <summary>
-    /// Time without reports after which the leader suspects a node, equal to two report intervals. The suspicion is not
-    /// replicated.
+    /// The leader suspects that a node has failed after this long without a report (two report intervals). Only the leader knows
+    /// of the suspicion.
     /// </summary>
     public TimeSpan Suspect => 0.4 * Dead;
 
@@ -44,8 +44,7 @@ public sealed record HealthTiming
     public TimeSpan ReportInterval => Configured / 5;
 
     /// <summary>
-    /// The duration of a lease. The node that holds the lease measures it on its own clock, from the moment it sent the report
-    /// that requested the lease.
+    /// The duration of a lease. A node measures it on its own clock, starting when it sent the request for the lease.
     /// </summary>
     public TimeSpan LeaseTtl => LeaseShareOf(Configured);
 
@@ -65,9 +64,8 @@ public sealed record HealthTiming
     private static TimeSpan LeaseShareOf(TimeSpan dead) => 0.8 * dead;
 
     /// <summary>
-    /// Extends a duration by the maximum clock drift, so that the duration has certainly elapsed on a slower clock too. Applied
-    /// to the lease duration, this gives the timeout after which a silent node is declared dead. A node's leases have therefore
-    /// expired by the time it is declared dead.
+    /// Adds the maximum clock drift to a duration, so that it has elapsed on a slower clock too. A silent node is declared dead
+    /// only after the lease duration plus this drift, so its leases have expired by then.
     /// </summary>
     public static TimeSpan WaitFor(TimeSpan ttl) => ttl * ((1 + Drift) / (1 - Drift));
 }

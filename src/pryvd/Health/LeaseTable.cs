@@ -12,7 +12,7 @@ public sealed record LeaseTable
 {
     private LeaseTable(TimeSpan ledSince) => LedSince = ledSince;
 
-    /// <summary>When this leader committed the first Raft log entry of its term.</summary>
+    /// <summary>When this leader committed the first log entry of its term.</summary>
     public TimeSpan LedSince { get; }
 
     private ImmutableDictionary<InstanceId, Lease> Leases { get; init; } = ImmutableDictionary<InstanceId, Lease>.Empty;
@@ -41,9 +41,8 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Shortens a node's leases to the remaining time that the node reports after a planned stop of its daemon. A report is used
-    /// only if it comes from the daemon process that received the lease, and was sent after that process received the latest
-    /// renewal.
+    /// Shortens a node's leases to the remaining time that it reports after a planned daemon stop. The report must come from the
+    /// daemon process that holds the lease, and be sent after the latest renewal arrived.
     /// </summary>
     public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
     {
@@ -70,8 +69,8 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Releases the leases that a node's report no longer requests, because the instance was stopped or the machine is shutting
-    /// down. A report is used only if it is newer than the lease and comes from the daemon process that received the lease.
+    /// Releases the leases that a node no longer asks for, because the instance was stopped or the machine is shutting down. The
+    /// node's report must be newer than the lease and come from the daemon process that received the lease.
     /// </summary>
     public LeaseTable Release(NodeReport report, AssignmentTable assignments)
     {
@@ -90,8 +89,8 @@ public sealed record LeaseTable
 
     /// <summary>Whether every lease for the instance has certainly expired.</summary>
     /// <param name="grace">
-    /// The grace period that the instance's node was given for a planned stop. A previous leader may have extended the lease by
-    /// this time.
+    /// The extra time before failover that the instance's node was given for a planned stop. A previous leader may have extended
+    /// the lease by this much.
     /// </param>
     /// <param name="freshAsOf">
     /// The time up to which the cluster state is known to be current: it includes everything that was committed before this time.
@@ -108,10 +107,9 @@ public sealed record LeaseTable
         };
 }
 
-/// <summary>A lease that this leader has granted.</summary>
 /// <param name="Run">Id of the daemon process that last received the lease.</param>
 /// <param name="Sequence">Sequence number of the report that last renewed the lease.</param>
-/// <param name="Until">Expiry time on the leader's clock.</param>
+/// <param name="Until">When the lease expires, on the leader's clock.</param>
 public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
 
 /// <summary>A node's request for a lease on an instance that the node runs or wants to start.</summary>

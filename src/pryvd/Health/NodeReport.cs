@@ -5,7 +5,6 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Health;
 
-/// <summary>A node's report about itself.</summary>
 public sealed record NodeReport
 {
     public required NodeId Node { get; init; }
@@ -21,15 +20,13 @@ public sealed record NodeReport
     /// <summary>How suitable the node is for new instances, from 0 (accepts none) to 100.</summary>
     public required int Score { get; init; }
 
-    /// <summary>The tags that the node's tag plugins printed (promise O7 in docs/promises.md).</summary>
+    /// <summary>The tags that the node's plugins printed. See O7 in docs/promises.md.</summary>
     public TagSet Tags { get; init; } = TagSet.Empty;
 
     /// <summary>Instances whose actual state on the node differs from the state recorded in the cluster.</summary>
     public IReadOnlyList<InstanceId> Differing { get; init; } = [];
 
-    /// <summary>
-    /// Whether the report's list of instances that differ from the recorded cluster state (<c>Differing</c>) may be incomplete.
-    /// </summary>
+    /// <summary>Whether the list in <c>Differing</c> may be incomplete.</summary>
     public bool IsPartial { get; init; }
 
     public IReadOnlyList<Claim> Claims { get; init; } = [];

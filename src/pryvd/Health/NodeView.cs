@@ -29,9 +29,7 @@ public sealed record NodeView
 
     public required ImmutableHashSet<InstanceId> Claimed { get; init; }
 
-    /// <summary>
-    /// The longest remaining lease time of the node's instances, measured from when the report was sent. Null if unknown.
-    /// </summary>
+    /// <summary>How long the longest lease on the node still had to run when the report was sent. Null if unknown.</summary>
     public required TimeSpan? LeaseRemaining { get; init; }
 
     public required HomeList Homes { get; init; }
@@ -42,7 +40,8 @@ public sealed record NodeView
     public long LeaderApplied { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// The log index that the node is expected to have applied: the leader's applied index when the previous report arrived.
+    /// The log index that the node should have applied by now. This is the index that the leader had applied when the node's
+    /// previous report arrived.
     /// </summary>
     public long Due { get; init; } = long.MaxValue;
 
@@ -61,8 +60,8 @@ public sealed record NodeView
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
     /// <summary>
-    /// The replication positions from the node's previous report. To check a replica, its current position is compared with
-    /// another replica's previous position. This makes the result independent of which node reported first.
+    /// The replication positions in the node's previous report. A replica's current position is compared with another replica's
+    /// previous position, so that the result does not depend on which node reported first.
     /// </summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } =
         ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
@@ -71,12 +70,12 @@ public sealed record NodeView
     public ImmutableDictionary<InstanceId, ReplicaPosition>? OldPositions { get; init; }
 
     /// <summary>
-    /// The replication positions that will replace <see cref="OldPositions"/> once they are old enough, and the time at which
-    /// they were reported.
+    /// Recently reported replication positions, with the time of the report. Once they are old enough, they become
+    /// <see cref="OldPositions"/>.
     /// </summary>
     private (TimeSpan At, ImmutableDictionary<InstanceId, ReplicaPosition> Positions) Aging { get; init; }
 
-    /// <param name="previous">The node's view before this report.</param>
+    /// <param name="previous">What the leader knew about the node before this report.</param>
     /// <param name="now">When the report arrived.</param>
     public static NodeView Create(NodeReport report, NodeView? previous, TimeSpan now) =>
         WithOldPositions(
@@ -128,8 +127,8 @@ public sealed record NodeView
     }
 
     /// <summary>
-    /// Whether two node reports are equivalent, ignoring values that change in every report. The nodes' scores for placing new
-    /// instances count as different only if one is zero and the other is not.
+    /// Whether two node reports are the same, ignoring values that change in every report. For the placement score, only zero
+    /// versus nonzero matters.
     /// </summary>
     public bool IsEquivalentTo(NodeView other) =>
         Capacity == other.Capacity

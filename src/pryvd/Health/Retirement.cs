@@ -5,19 +5,19 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Health;
 
 /// <summary>
-/// Decides whether a dead node can be retired, that is, removed permanently under the setting <c>pryvd.retire_after_minutes</c>.
+/// Decides whether a dead node can be removed from the cluster permanently (setting <c>pryvd.retire_after_minutes</c>).
 /// </summary>
 public static class Retirement
 {
     /// <summary>
-    /// How long this leader must itself have received no report from a dead node before it removes the node. The cluster time
-    /// alone is not a reliable measure, because it jumps forward after all machines of a site were suspended.
+    /// A leader removes a dead node only after it has itself seen the node stay silent for this long. The cluster time alone is
+    /// unreliable, because it jumps forward when all machines resume from suspend.
     /// </summary>
     private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Returns the setting that controls when the dead node is removed from the cluster. If the node's discovery source no longer
-    /// lists the node, two settings apply, and the one with the shorter time is returned.
+    /// Returns the setting that controls when a dead node is removed from the cluster. If the node has also vanished from its
+    /// discovery source, a second setting applies, and the shorter of the two wins.
     /// </summary>
     public static SettingRule PolicyFor(ClusterState state, Node node)
     {

@@ -1,8 +1,8 @@
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Computes the delay between the iterations of a polling loop. All loops with a short interval wake at multiples of their
-/// interval, so that they share one wake-up. This saves CPU time, because waking a thread costs more than most polls do.
+/// Aligns polling loops so that they wake at the same time. A loop with a short interval wakes at whole multiples of that
+/// interval. This saves CPU time, because waking a thread costs more than most polls do.
 /// </summary>
 internal static class AlignedDelay
 {
@@ -20,8 +20,8 @@ internal static class AlignedDelay
             return interval;
         }
 
-        // A timer may fire slightly before the multiple of the interval that it was set for. Skip that multiple, so that the loop
-        // does not wake twice for it.
+        // A timer may fire slightly early. Skip the wake-up time that is about to arrive, so that the loop does not wake twice
+        // for it.
         var remaining = TimeSpan.FromTicks(interval.Ticks - (now.Ticks % interval.Ticks));
         return remaining < interval / 10 ? remaining + interval : remaining;
     }

@@ -42,8 +42,8 @@ internal sealed class ConfigReloader : IDisposable
     }
 
     /// <summary>
-    /// Returns the node's status text for systemd, followed by a remark about any configuration changes that the last reload
-    /// could not apply. The remark is kept when the status text changes with the node's role.
+    /// Returns the node's status text for systemd, plus a remark if the last reload could not apply some settings. The remark
+    /// stays when the rest of the text changes.
     /// </summary>
     public string Status() => _status() + _statusSuffix;
 

@@ -11,8 +11,8 @@ internal static class FrontDoorFile
     public const string Certificates = "certificates";
 
     /// <summary>
-    /// The variable in which 'https enable' stores the <see cref="Fingerprint"/> of the components that it applied. If the
-    /// current fingerprint differs, an operator has changed the components.
+    /// The cluster variable in which 'https enable' stores the <see cref="Fingerprint"/> of its components. A different
+    /// fingerprint later means that an operator has changed them.
     /// </summary>
     public const string FingerprintKey = "https.builtin";
 

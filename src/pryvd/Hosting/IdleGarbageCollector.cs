@@ -28,8 +28,7 @@ internal sealed class IdleGarbageCollector : IDisposable
     private int _checks = MinChecksBetweenCollections;
 
     /// <summary>
-    /// The number of bytes allocated while the daemon was busy. The initial value makes the daemon's startup count as a busy
-    /// period.
+    /// Bytes allocated while the daemon was busy. The initial value is high enough that startup counts as busy.
     /// </summary>
     private long _busyBytes = MinBusyBytes;
 

@@ -48,7 +48,7 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
         && IsJournal(stream, File.ResolveLinkTarget($"/proc/self/fd/{descriptor}", returnFinalTarget: false)?.Name);
 
     /// <param name="stream">The value of JOURNAL_STREAM: device and inode.</param>
-    /// <param name="file">The link target of the file descriptor.</param>
+    /// <param name="file">The path that the file descriptor refers to.</param>
     public static bool IsJournal(string stream, string? file) =>
         stream.Split(':') is [_, var inode] && file == $"socket:[{inode}]";
 

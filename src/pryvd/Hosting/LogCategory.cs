@@ -23,6 +23,8 @@ public static class LogCategory
     /// <summary>The category property for audit entries that are created without a template.</summary>
     internal static readonly LogEventProperty AuditProperty = new(Property, new ScalarValue(Audit));
 
-    /// <summary>The category property for security entries that are created without a template.</summary>
+    /// <summary>
+    /// The property that marks a log entry as security-related. Used for entries that are built without a message template.
+    /// </summary>
     internal static readonly LogEventProperty SecurityProperty = new(Property, new ScalarValue(Security));
 }

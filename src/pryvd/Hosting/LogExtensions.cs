@@ -3,7 +3,6 @@ using Serilog.Core;
 
 namespace Pryvd.Hosting;
 
-/// <summary>Logs entries with a specific category.</summary>
 public static class LogExtensions
 {
     /// <summary>Logs a security warning, such as a rejected request or a suspected unauthorized action.</summary>

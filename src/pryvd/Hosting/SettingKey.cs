@@ -68,7 +68,7 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
 /// <summary>How a setting is written in the file.</summary>
 public enum SettingKind
 {
-    /// <summary>One value.</summary>
+    /// <summary>A single text value.</summary>
     Text,
 
     /// <summary>One value that names a file or folder; on the command line it may be relative.</summary>

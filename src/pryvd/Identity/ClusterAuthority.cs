@@ -16,8 +16,8 @@ public sealed class ClusterAuthority : IDisposable
     private const int SerialBytes = 16;
     private const int MaxClusterNameLength = 50;
 
-    // How far the start of a certificate's validity is moved into the past. Until 0.6: this is needed because nodes of release
-    // 0.1 reject a certificate that is not yet valid, and a node's clock may be behind the issuer's.
+    // How far a certificate's start date is moved into the past. Until 0.6: nodes running 0.1 reject a certificate that is not
+    // valid yet, and their clocks may be behind.
     private static readonly TimeSpan Backdating = TimeSpan.FromDays(15);
 
     private readonly ECDsa _key;

@@ -34,7 +34,7 @@ public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
     }
 
     /// <exception cref="SealException">
-    /// The encrypted keys were modified, or were encrypted for another recovery key or cluster.
+    /// The encrypted keys were modified, or belong to another recovery key or cluster.
     /// </exception>
     public static ClusterKeys Unwrap(RecoveryKey recoveryKey, ReadOnlySpan<byte> wrapped, string clusterId)
     {

@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The folder identity/, which contains this node's keys, certificates and names. Files are replaced atomically and in a fixed
-/// order. After a crash during a join, the node has therefore either joined completely, or repeats the join with the same key.
+/// The folder identity/, with this node's keys, certificates and names. Files are replaced atomically and in a fixed order. A
+/// crash during a join therefore leaves the node either fully joined or able to retry with the same key.
 /// </summary>
 public sealed class IdentityFolder(string path)
 {
@@ -40,7 +40,7 @@ public sealed class IdentityFolder(string path)
         PrivateKeys.ReadAgreement(ReadOrCreate(SealingKeyPath, CreateAgreementKey), SealingKeyPath);
 
     /// <summary>
-    /// Stores the certificates and the cluster file, which completes an init or a join. The certificate must have been issued for
+    /// Finishes an init or a join by storing the certificates and cluster.json. The certificate must be for
     /// <see cref="NextKey"/>.
     /// </summary>
     public void Install(ClusterFile cluster, byte[] certificate, byte[] authority)
@@ -106,8 +106,8 @@ public sealed class IdentityFolder(string path)
             return key;
         }
 
-        // Check whether the certificate matches the pending key file. This happens if the daemon crashed after writing a new
-        // certificate and before moving its key into place.
+        // Try the pending key file too. The daemon may have crashed after writing a new certificate but before moving its key
+        // into place.
         if (File.Exists(NextKeyPath) && Matching(NextKeyPath, certificate) is { } next)
         {
             ActivateNextKey();

@@ -4,10 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Verifies the server that a joining node connects to, using only the join token. The server's certificate embeds the CA
-/// certificate, whose fingerprint must match the one in the token. Normal peer validation follows. The server's certificate must
-/// also be unexpired, because a joining node has no revocation list. Without that check, a removed node could pose as the cluster
-/// and steal tokens forever.
+/// Lets a joining node verify the server using only the join token. The server's certificate embeds the CA certificate, whose
+/// fingerprint must match the token. The usual peer checks follow. Expired certificates are rejected too: a joining node has no
+/// revocation list, so a removed node could otherwise pose as the cluster and steal tokens forever.
 /// </summary>
 public static class PinnedAuthority
 {

@@ -22,7 +22,7 @@ internal static class PrivateKeys
         return key;
     }
 
-    /// <summary>Whether the certificate is for this key.</summary>
+    /// <summary>Whether the certificate contains the public half of this key.</summary>
     public static bool Match(ECDsa key, X509Certificate2 certificate) =>
         key.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(certificate.PublicKey.ExportSubjectPublicKeyInfo());
 

@@ -24,7 +24,9 @@ public sealed class SealContext
     /// <summary>Returns the encryption context for a secret that is sent to one node for one purpose.</summary>
     public static SealContext ForNode(CertifiedName node, string purpose) => new("node", node.Uri, purpose);
 
-    /// <summary>Returns the context for encrypting the cluster keys with the recovery key.</summary>
+    /// <summary>
+    /// Returns the encryption context that is used when the cluster's keys are encrypted with the recovery key.
+    /// </summary>
     public static SealContext ForClusterKeys(string clusterId) => new("custody", clusterId);
 
     private static byte[] Encode(string part)

@@ -201,8 +201,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// For each instance on the given node, returns the time at which its standby copy was taken. Instances whose standby copy no
-    /// node has reported are omitted.
+    /// For each instance on the node, returns when its standby copy was taken. Instances with no reported copy are omitted.
     /// </summary>
     private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) =>
         (
@@ -214,8 +213,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         ).ToDictionary(item => $"{item.Instance}", item => item.SnapshotTimeMs);
 
     /// <summary>
-    /// Whether the node has the manager role. Roles are expressed as tags. Tags that the cluster has stored for the node's name
-    /// take precedence over tags that the node reports.
+    /// Whether the node has the manager role. Roles are tags, and tags set in the cluster override those that the node reports.
     /// </summary>
     private static bool IsManager(ClusterState state, NodeRecord record) =>
         Duties.Has(
@@ -266,8 +264,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// Removes a rejoining node's old entries from the Raft configuration when the node comes back as an observer (a node outside
-    /// the Raft group).
+    /// When a node rejoins as an observer (outside the Raft group), removes its old member ids from the Raft configuration.
     /// </summary>
     private async Task RemovePreviousMembersAsync(MemberSession session, string node)
     {

@@ -11,9 +11,7 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Leader;
 
-/// <summary>
-/// Provides access to the running leader loop: forwards node reports to the loop and exposes its view of the cluster.
-/// </summary>
+/// <summary>Passes node reports to the leader's control loop and exposes that loop's view of the cluster.</summary>
 internal sealed class CurrentLeaderLoop(NodeHost host)
 {
     private volatile LeaderLoopRunner? _runner;
@@ -30,12 +28,11 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
 
     /// <summary>
-    /// A function that returns a node's reported score, which rates how suitable the node is for new instances. Null until this
-    /// leader has a view of the cluster.
+    /// Looks up how suitable a node reports itself to be for new instances. Null until this leader has begun to track the nodes.
     /// </summary>
     public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
 
-    /// <summary>The planner's current input, or null until this leader has a view of the cluster.</summary>
+    /// <summary>The planner's current input. Null until this leader has begun to track the nodes.</summary>
     public PlanInput? Input => _runner?.Input;
 
     /// <summary>Why failure detection is paused, or null if it is not paused.</summary>

@@ -12,8 +12,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Polls the discovery sources for machines and records changes. Machines that match a commissioning rule are approved for the
-/// cluster (commissioned) automatically. A slow discovery source does not delay other tasks.
+/// Polls the discovery sources for machines and records changes. Machines that match a configured rule are approved to join
+/// automatically. A slow source does not delay other tasks.
 /// </summary>
 internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
 {

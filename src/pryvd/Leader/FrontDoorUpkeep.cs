@@ -26,7 +26,10 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
     /// </summary>
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(20);
 
-    /// <summary>Maximum retry delay. After that, host names are checked only on the component's regular schedule.</summary>
+    /// <summary>
+    /// The longest delay between retries of a host name check. Once the retries end, host names are checked only on the regular
+    /// schedule.
+    /// </summary>
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromHours(1);
 
     private static readonly string[] InputKeys = ["https.email", "https.hosts", "https.server", "https.server_ca", "https.pem"];
@@ -95,8 +98,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
             await ProposeAsync(cause, envelope => envelope.PutComponent = new PutComponent { Writes = { writes } });
         }
 
-        // Record the fingerprint of the new component specs. If the update fails and is rolled back, the components no longer
-        // match this fingerprint, so the upgrade is not attempted again.
+        // Record a hash of the new specs. If the upgrade fails and is rolled back, the specs no longer match the hash, so it is
+        // not tried again.
         var record = new VarWrite
         {
             Scope = VarScope.Cluster.ToString(),

@@ -8,7 +8,7 @@ namespace Pryvd.Leader;
 /// Tracks which Raft members store the cluster keys. A member is added when this leader sends it the keys, and removed when it
 /// stops being a voter.
 /// </summary>
-/// <param name="self">The leader, which always stores the keys.</param>
+/// <param name="self">The leader's member id. The leader always stores the cluster's private keys.</param>
 internal sealed class KeyHolders(MemberId self)
 {
     private ImmutableHashSet<MemberId> _voters = [];
@@ -17,11 +17,9 @@ internal sealed class KeyHolders(MemberId self)
     public ImmutableHashSet<MemberId> Known { get; private set; } = [];
 
     /// <summary>
-    /// Stops counting members that are no longer voters as holders of the cluster keys, because such members delete their keys.
-    /// When the Raft term changes, all other members are forgotten too, because another leader may have changed the voters in
-    /// between.
+    /// Updates the set of members known to have the cluster keys. Former voters are dropped, because they delete their keys. In a
+    /// new Raft term only this node stays in the set, because another leader may have changed the voters.
     /// </summary>
-    /// <param name="term">The leader's current term.</param>
     public void Update(Term term, Configuration configuration)
     {
         Known = term == _term ? Known : [];

@@ -18,9 +18,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's periodic housekeeping tasks. The leader proposes the first command of a new cluster, and starts a new epoch after
-/// a cluster recovery. It also sends the cluster keys to future voters, marks nodes as ready, expires unfinished joins and
-/// updates the cluster version. Each task decides what to do from the current cluster state.
+/// The leader's periodic housekeeping. It initializes a new or recovered cluster, sends the cluster keys to future voters, marks
+/// nodes as ready, expires unfinished joins and updates the cluster version. Each task works only from the current cluster state.
 /// </summary>
 internal sealed class LeaderDuties(
     NodeHost host,
@@ -199,8 +198,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Brings the cluster state up to date after a cluster recovery or restore. Each recovery increases a counter (the epoch) in
-    /// the Raft log. This method copies the new epoch into the cluster state and records this node's new Raft member id.
+    /// Updates the cluster state after a cluster recovery or restore. Stores the new epoch (the count of recoveries, taken from
+    /// the Raft log) and this node's new Raft member id.
     /// </summary>
     private async Task BeginEpochAsync(ClusterState state, ClusterInfo cluster)
     {
@@ -375,8 +374,8 @@ internal sealed class LeaderDuties(
     /// </summary>
     private async Task RemoveDepartedMembersAsync()
     {
-        // Read the Raft members first and the cluster state second. A joining node is added to the state before it becomes a
-        // member. With this order, its member can therefore never be mistaken for the leftover of a removed node.
+        // Read the Raft members before the cluster state. A joining node enters the state first and Raft second, so in this order
+        // it is never mistaken for a removed node.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
         foreach (
@@ -414,9 +413,9 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Permanently deletes the deleted components whose retention period has expired, unless they were restored in the meantime.
-    /// If the cluster has applied no command for a long time, a command with the current time is written first. That command
-    /// postpones the expiry times, so that downtime does not count towards the retention period.
+    /// Permanently removes deleted components whose retention period has expired, unless they were restored. Downtime must not
+    /// count towards that period. So after a long time without commands, this first writes a command with the current time, which
+    /// postpones the expiry.
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {

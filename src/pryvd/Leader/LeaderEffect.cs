@@ -28,7 +28,7 @@ public abstract record LeaderEffect
     /// <summary>Transfers leadership to another voter, because this node is about to be updated.</summary>
     public sealed record HandOver : LeaderEffect;
 
-    /// <summary>Reports a bug in pryvd that blocks one task. The other tasks continue.</summary>
+    /// <summary>Reports a bug in pryvd that blocks one of the leader's tasks. Its other tasks continue.</summary>
     /// <param name="Work">Description of the task, worded to fit into the middle of a sentence.</param>
     public sealed record Fault(string Work, Exception Failure) : LeaderEffect;
 

@@ -26,7 +26,7 @@ public abstract record LeaderEvent
     /// <param name="Ticket">An id that associates the leader's reply with this report.</param>
     public sealed record Reported(long Ticket, AgentReport Report) : LeaderEvent;
 
-    /// <summary>The result of the leadership check requested by <see cref="LeaderEffect.Confirm"/>.</summary>
+    /// <summary>Reports whether this node is still the leader, in reply to <see cref="LeaderEffect.Confirm"/>.</summary>
     /// <param name="Leads">True if a quorum confirmed this node's leadership after the check started. The state then includes
     /// everything committed before the check.</param>
     public sealed record Confirmed(long Round, bool Leads, ClusterState State, LogIndex Applied) : LeaderEvent;

@@ -10,11 +10,11 @@ using Pryvd.Planning;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The part of the leader loop that runs jobs. Each job advances one step at a time, based only on its stored record.
+/// The part of the leader's main loop that runs jobs. Each job advances one step at a time, using only its stored state.
 /// </summary>
 public sealed partial class LeaderLoop
 {
-    /// <summary>Maps the id of each pending proposal to the id of the job that it changes.</summary>
+    /// <summary>Maps each pending Raft proposal to the job that it changes, by id.</summary>
     private readonly Dictionary<long, long> _steps = [];
 
     /// <summary>When this leader first saw the current version of each job.</summary>
@@ -28,7 +28,10 @@ public sealed partial class LeaderLoop
 
     private static readonly TimeSpan HandOverInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often to check whether a job should start automatically. The check scans all nodes and instances.</summary>
+    /// <summary>
+    /// How often to check whether a job, such as a failover, should be started automatically. The check scans all nodes and
+    /// instances.
+    /// </summary>
     private static readonly TimeSpan AutoStartInterval = TimeSpan.FromSeconds(1);
 
     private TimeSpan _lastAutoStart;
@@ -63,8 +66,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts the automatic jobs that are due. Jobs that switch the primary role to another replica start first. The former
-    /// primary is then a follower and can be moved without blocking clients.
+    /// Starts the automatic jobs that are due. Primary switchovers go first, so that the former primary can then be moved without
+    /// blocking clients.
     /// </summary>
     private void StartAutomaticJobs()
     {
@@ -129,8 +132,7 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Whether the instance's lease has expired. Expiry is judged as of the last time that a quorum confirmed this node's
-    /// leadership. If the lease had not expired by then, a new confirmation is requested.
+    /// Whether the instance's lease had expired when a quorum last confirmed this leader. If not, requests a new confirmation.
     /// </summary>
     private bool HasLeaseEnded(PlanInput input, Assignment assignment)
     {

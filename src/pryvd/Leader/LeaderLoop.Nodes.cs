@@ -11,8 +11,8 @@ public sealed partial class LeaderLoop
     private const int MaxPendingVerdicts = 256;
 
     /// <summary>
-    /// Maximum number of instance statuses in one command. Each status is at most about 2 KB, so a command stays well below its
-    /// size limit.
+    /// Maximum number of instance statuses in one Raft command. Each takes at most about 2 KB, so the command stays well below
+    /// its size limit.
     /// </summary>
     private const int MaxStatusesPerCommand = 1_000;
 
@@ -51,8 +51,7 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts the report timeout for nodes that failure detection has just begun to monitor, so that they get the full timeout
-    /// for their first report.
+    /// Starts the report timeout for newly monitored nodes, so that they get the full timeout for their first report.
     /// </summary>
     private void AwaitReports() => _view = _view.Await(FailureDetector.Watched(_state).Select(node => node.Id), _now);
 
@@ -97,8 +96,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Returns the minimum time that has passed since all leases of an unresponsive node expired. Returns zero if a lease may
-    /// still be valid.
+    /// For an unresponsive node, returns how long ago its last lease expired. The result is a lower bound, and is zero if a lease
+    /// may still be valid.
     /// </summary>
     private TimeSpan FencedFor(NodeId node)
     {
@@ -108,20 +107,19 @@ public sealed partial class LeaderLoop
             return TimeSpan.Zero;
         }
 
-        // A grace period for a planned daemon stop extends the node's leases, so count at most the time since the grace period
-        // ended.
+        // A planned daemon stop extends the node's leases by a grace period. Count only the time since that period ended.
         return _graceEndedAt.TryGetValue(node, out var endedAt) && _now - endedAt < sinceExpiry ? _now - endedAt : sinceExpiry;
     }
 
     /// <summary>
-    /// Whether the node has an active grace period for a planned stop of its daemon. A grace period that is being revoked does
-    /// not count, because it must not extend any more leases.
+    /// Whether the node was granted extra time for a planned daemon stop. False once that grant is being revoked, because it must
+    /// not extend any more leases.
     /// </summary>
     private bool HasGrace(NodeId node) => _state.Running.Graces.ContainsKey(node) && !_graceProposals.ContainsValue(node);
 
     /// <summary>
-    /// Proposes a grace period for each node that has announced a planned stop of its daemon and is waiting for the reply. The
-    /// proposal is repeated, because a grace period from the node's earlier stop may just have been revoked.
+    /// Proposes extra time for each node that has announced a planned daemon stop and still awaits the reply. The proposal is
+    /// repeated, because the time granted for an earlier stop may just have been revoked.
     /// </summary>
     private void RequestGraces()
     {
@@ -140,8 +138,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Revokes a node's grace period for a planned daemon stop, once all leases that the grace period extended have certainly
-    /// expired.
+    /// Stops extending a node's leases for a planned daemon stop. This happens once all extended leases have certainly expired,
+    /// or the daemon is back.
     /// </summary>
     private void EndGraces()
     {
@@ -158,7 +156,7 @@ public sealed partial class LeaderLoop
 
     /// <summary>
     /// Records when this leader learned that the timeout for declaring a node dead was lowered. To be safe, the leader assumes
-    /// that leases based on the previous, longer timeout were granted as late as this time.
+    /// that leases were granted with the old, longer timeout until that time.
     /// </summary>
     private void TrackPreviousDeadTimeout()
     {
@@ -170,8 +168,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Clears the previous value of the dead-node timeout once all leases based on it have expired. By then every node has had
-    /// several report intervals to learn the new value.
+    /// After the timeout for declaring a node dead was lowered, forgets the old value once all leases based on it have expired.
+    /// By then every node has had several report intervals to learn the new value.
     /// </summary>
     private void SettleDeadTimeout()
     {
@@ -188,17 +186,17 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Returns true if the node's report of a planned stop still awaits a reply. That reply will extend the node's leases by the
-    /// grace period.
+    /// Returns true if the node has announced a planned stop and has no reply yet. The reply will extend its leases by the grace
+    /// period.
     /// </summary>
     private bool HasPendingStop(NodeId node) =>
         _waiting.GetValueOrDefault(node) is { Report.Stopping: true }
         || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
 
     /// <summary>
-    /// Returns true if the node's daemon has restarted after a planned stop and no longer needs its grace period. Three
-    /// conditions must hold. The node has applied the log entry that granted the grace period. Its report requests leases for all
-    /// its instances that need one. None of its leases is still extended by the grace period.
+    /// Whether a daemon is back from a planned stop, so that its leases no longer need to be extended. Three things must be true.
+    /// The node has applied the log entry that extended the leases. It has requested a lease for every instance that needs one.
+    /// No lease lasts longer than usual any more.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
         _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view

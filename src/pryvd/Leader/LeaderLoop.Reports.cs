@@ -9,9 +9,8 @@ namespace Pryvd.Leader;
 public sealed partial class LeaderLoop
 {
     /// <summary>
-    /// The node reports whose replies are delayed until a quorum confirms that this node is still the leader. One map holds the
-    /// reports for the confirmation in progress, and the other holds those for the next confirmation. Each map contains at most
-    /// one report per node.
+    /// Node reports that are answered only after a quorum confirms that this node is still the leader. One map is for the next
+    /// confirmation, the other for the one in progress. Each holds at most one report per node.
     /// </summary>
     private readonly Dictionary<NodeId, PendingReport> _waiting = [];
     private readonly Dictionary<NodeId, PendingReport> _inRound = [];
@@ -67,8 +66,8 @@ public sealed partial class LeaderLoop
     {
         _pendingStatuses.Put(report.Node, news);
 
-        // Some reported instance statuses require the planner to act, so run the planner as soon as they are recorded. These are
-        // restart requests, port conflicts, and status changes of follower replicas and scheduled instances.
+        // Run the planner right after recording a status that it must act on: a restart request, a port conflict, or any change
+        // in a follower replica or a scheduled instance.
         _waits |= news.Any(status =>
             ReportReader.ReasonOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
             || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal))
@@ -153,8 +152,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Returns true if the instance for which a node requests a lease is assigned to that node, and no pending decision could
-    /// reassign it.
+    /// Whether a node's lease request is valid. The instance must be assigned to that node, and no pending decision may be about
+    /// to reassign it.
     /// </summary>
     private bool IsValid(Claim claim, NodeId node) =>
         _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment

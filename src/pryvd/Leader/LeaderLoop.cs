@@ -10,8 +10,8 @@ using Pryvd.Planning;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's logic for components and nodes. It turns node reports into node state changes, leases, plans, proposals and
-/// replies. It is single-threaded and has no I/O or clock, so the simulator can run it unchanged.
+/// The leader's logic for components and nodes. It reads node reports, and decides on node states, leases and instance placement.
+/// It is single-threaded and has no I/O or clock, so the simulator can run it unchanged.
 /// </summary>
 /// <param name="self">The local node.</param>
 public sealed partial class LeaderLoop(NodeId self)
@@ -23,8 +23,8 @@ public sealed partial class LeaderLoop(NodeId self)
     private const int MaxDecisionsPerCommand = 1_000;
 
     /// <summary>
-    /// Maximum number of commands per plan, enough to place all instances of the largest supported cluster. Further decisions are
-    /// left to the next plan.
+    /// Maximum number of Raft commands per planner run. It is enough to place all instances of the largest supported cluster. The
+    /// rest waits for the next run.
     /// </summary>
     private const int MaxCommandsPerPlan = 20;
 
@@ -43,8 +43,7 @@ public sealed partial class LeaderLoop(NodeId self)
     private readonly List<LeaderEffect> _effects = [];
 
     /// <summary>
-    /// Instances that may be taken off their nodes by a decision that was proposed but not yet applied. No lease is granted for
-    /// these instances.
+    /// Instances that a proposed command may remove from their nodes. They get no lease while the command is pending.
     /// </summary>
     private readonly HashSet<InstanceId> _undecided = [];
     private ClusterState _state = ClusterState.Empty;
@@ -218,8 +217,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Whether the planner must run again after a state change. It must if nodes, settings or assignments changed. If only
-    /// instance statuses changed, it runs again only when the last plan was waiting for something.
+    /// Whether a state change requires planning again. A change to nodes, settings or assignments always does. A change to
+    /// instance statuses does only if the last plan was waiting for something.
     /// </summary>
     private bool AffectsPlan(ClusterState before, ClusterState now) =>
         !ReferenceEquals(before.Nodes, now.Nodes)
@@ -415,9 +414,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Stops tracking the planner's proposed decisions once they have been applied to the cluster state. A proposal with an
-    /// unknown outcome may still be applied later. In that case, the affected instances get no leases until a later proposal has
-    /// been applied.
+    /// Forgets the planner's proposals once they are applied to the cluster state. If a proposal's outcome is unknown, it may
+    /// still be applied, so its instances get no leases until a later proposal is applied.
     /// </summary>
     private void SettleDecide()
     {

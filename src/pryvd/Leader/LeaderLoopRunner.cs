@@ -15,7 +15,7 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Feeds events to the leader's logic (the leader loop) on a single thread, and executes the actions that the loop returns. Each
+/// Runs the leader's state machine on a single thread: passes events to it and executes the actions that it returns. Each
 /// MemberSession has one runner.
 /// </summary>
 internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
@@ -50,7 +50,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
     public string? Paused => _paused;
 
-    /// <summary>Runs the leader loop until this node stops running as a Raft member.</summary>
+    /// <summary>Runs the leader's logic until this node is no longer a Raft member.</summary>
     public async Task RunAsync()
     {
         var ended = session.Ended;
@@ -127,8 +127,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     private long _lastStepTicks;
 
     /// <summary>
-    /// Notifies the leader loop when leadership is gained or lost. A new leader first performs a Raft read-index check, so that
-    /// all earlier commits are applied. A new term counts as new leadership, even on the same node.
+    /// Tells the leader's loop when leadership is gained or lost. A new leader first waits until all earlier commits are applied.
+    /// A new term counts as new leadership, even on the same node.
     /// </summary>
     private async Task FollowLeadershipAsync()
     {
@@ -157,8 +157,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     }
 
     /// <summary>
-    /// Replaces the cluster state in an event with the current state just before the event is delivered. The leader loop
-    /// therefore never sees an older state after a newer one.
+    /// Puts the latest cluster state into an event just before it is delivered, so that the leader's loop never sees the state go
+    /// back in time.
     /// </summary>
     private LeaderEvent WithCurrentState(LeaderEvent loopEvent) =>
         loopEvent is LeaderEvent.Confirmed confirmed

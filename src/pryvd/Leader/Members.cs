@@ -87,8 +87,8 @@ internal sealed class Members(NodeHost host)
     public bool IsLeaving(NodeId node) => _leaving.ContainsKey(node);
 
     /// <summary>
-    /// Waits for the planner to stop the instances whose data is on the leaving node. They must stop first, because they may be
-    /// restored on other nodes once the node is removed (promise S7 in docs/promises.md).
+    /// Waits until the instances whose data is on the leaving node have stopped. Once the node is removed, they may be restored
+    /// on other nodes, and must not run twice (promise S7 in docs/promises.md).
     /// </summary>
     private static async Task WaitForInstancesToStopAsync(MemberSession session, NodeId node)
     {
@@ -153,7 +153,7 @@ internal sealed class Members(NodeHost host)
                 && session.Store.Read().State.Nodes.Find(node.Id) is { IsRemoved: true } removed
             )
         {
-            // The leader's periodic cleanup has already finished this removal.
+            // The leader's periodic cleanup has already finished removing this node.
             return new WriteReply { Index = removed.Changed.Value };
         }
     }

@@ -14,8 +14,8 @@ namespace Pryvd.Leader;
 internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop leaderLoop)
 {
     /// <summary>
-    /// Number of Raft ticks without contact after which a member counts as unresponsive. It equals the time after which the
-    /// automatic voter management (autopilot) considers a voter dead.
+    /// A member counts as unresponsive after this many Raft ticks without contact. The automatic replacement of dead voters uses
+    /// the same limit.
     /// </summary>
     private const int DeadTicks = 1000;
 
@@ -55,8 +55,8 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
             || members.Count >= Configuration.MaxMembers
         )
         {
-            // No new Raft member is needed or allowed. Return only a node whose promotion was interrupted, if there is one. Such
-            // a node is already in the Raft configuration but does not run as a member yet.
+            // No new Raft member is needed or allowed, so only finish an interrupted promotion. Such a node is in the Raft
+            // configuration but does not run as a member yet.
             return interrupted;
         }
 

@@ -29,8 +29,8 @@ internal sealed class PendingStatuses
     }
 
     /// <summary>
-    /// Dequeues the reported instance statuses of as many nodes as fit within the limit. Returns null if none are queued. If one
-    /// node alone exceeds the limit, the node sends its remaining statuses again in its next report.
+    /// Dequeues up to the given number of instance statuses, one node at a time. Returns null if the queue is empty. If a single
+    /// node has more statuses than the limit, it sends the rest again in its next report.
     /// </summary>
     public RecordStatuses? Take(int max)
     {

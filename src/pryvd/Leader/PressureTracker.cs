@@ -12,8 +12,7 @@ namespace Pryvd.Leader;
 internal sealed class PressureTracker(TimeSpan minDuration)
 {
     /// <summary>
-    /// The prefix of the reason text (cause) of every rebalancing job. A leader that runs release 0.4 recognizes rebalancing jobs
-    /// by this prefix.
+    /// The reason text of every rebalancing job starts with this prefix. A leader of release 0.4 uses it to recognize these jobs.
     /// </summary>
     public const string Cause = "relief: ";
 

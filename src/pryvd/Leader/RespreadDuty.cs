@@ -18,8 +18,8 @@ internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Tracks how long each node has been the best destination for moving an instance. A node must stay the best destination for
-    /// a minimum time, so that instances are not moved to a node that keeps failing and returning.
+    /// Tracks how long each node has been the best place to move an instance to. A minimum time is required, so that nothing
+    /// moves to a node that keeps failing and returning.
     /// </summary>
     private readonly PressureTracker _destinations = new(TimeSpan.FromSeconds(15));
 

@@ -11,7 +11,7 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Deletes the tombstones that record that a user left an instance. A tombstone is kept as long as a backup of that instance
+/// Deletes old tombstones, which record that a user left an instance. A tombstone is kept as long as a backup of that instance
 /// could still contain the user's data.
 /// </summary>
 internal sealed class UserTombstonePruner(MemberSession session)

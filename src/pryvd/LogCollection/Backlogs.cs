@@ -7,8 +7,8 @@ using Pryvd.Guard.Units;
 namespace Pryvd.LogCollection;
 
 /// <summary>
-/// All log sources on this node, and the position up to which each has been sent to the log collector. The positions are not
-/// flushed to disk. After a power failure some lines are therefore sent again, and log searches remove the duplicates.
+/// All logs on this node, and how far each has been sent to the log collector. The positions are not flushed, so some lines are
+/// sent again after a power failure. Log searches remove the duplicates.
 /// </summary>
 internal sealed partial class Backlogs
 {
@@ -65,8 +65,8 @@ internal sealed partial class Backlogs
     }
 
     /// <summary>
-    /// The key under which the position of the last sent systemd journal entry is stored. The key looks like a folder path, but
-    /// the folder does not exist.
+    /// The key under which the read position in the systemd journal is saved. It looks like a folder path, but no such folder
+    /// exists.
     /// </summary>
     private string JournalKey => Path.Combine(_data, "units");
 

@@ -25,7 +25,7 @@ internal sealed class CollectorConnection(
     private readonly Dictionary<string, DateTimeOffset> _lastWarned = new(StringComparer.Ordinal);
 
     /// <param name="shouldContinue">Returns whether this node should keep sending to this log collector.</param>
-    /// <param name="onSent">Called after each cycle through all log sources that completed without an error.</param>
+    /// <param name="onSent">Called each time the new lines of all log sources have been sent without an error.</param>
     /// <exception cref="RpcException">The collector is unreachable or rejects the lines.</exception>
     public async Task RunAsync(Func<bool> shouldContinue, Action onSent, CancellationToken cancel)
     {

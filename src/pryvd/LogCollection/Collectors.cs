@@ -8,7 +8,7 @@ namespace Pryvd.LogCollection;
 internal static class Collectors
 {
     /// <summary>
-    /// Returns the datacenter's own collectors or, if it has none, those of the fallback datacenter in the cluster's settings.
+    /// Returns the datacenter's log collectors. If it has none, returns those of the configured fallback datacenter.
     /// </summary>
     public static IReadOnlyList<Node> ForDatacenter(ClusterState state, string datacenter)
     {
@@ -16,7 +16,7 @@ internal static class Collectors
         return local.Count > 0 || LogSettings.SendTo(state.Vars) is not { } other ? local : In(state, other);
     }
 
-    /// <summary>Returns the nodes that may hold logs of a datacenter, including former collectors.</summary>
+    /// <summary>Returns the nodes that may store a datacenter's logs, including nodes that no longer collect them.</summary>
     public static IReadOnlyList<Node> WithLines(ClusterState state, string datacenter)
     {
         var collectors = ForDatacenter(state, datacenter);
@@ -41,7 +41,7 @@ internal static class Collectors
                 .ThenBy(node => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{sender.Value} {node.Id.Value}"))),
         ];
 
-    /// <summary>Whether a collector in one datacenter may accept lines from a node in another.</summary>
+    /// <summary>Whether a log collector may accept log lines from a node in another datacenter.</summary>
     public static bool MayAccept(ClusterState state, string here, string from) =>
         here == from || LogSettings.SendTo(state.Vars) == here;
 

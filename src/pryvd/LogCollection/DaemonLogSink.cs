@@ -19,12 +19,12 @@ public sealed class DaemonLogSink : ILogEventSink, IDisposable
         _data = Path.GetFullPath(data);
         _sink = new(() => new BackgroundSink(new DaemonLogFormatter(), new DaemonLogFiles(_data).Write));
 
-        // Enable writing to log files if the previous daemon process wrote them. This is only a guess, because the daemon starts
-        // logging before it knows whether the cluster still has a log collector.
+        // At startup the daemon does not know yet whether the cluster has a log collector. Assume that it does if the previous
+        // daemon process wrote log files for one.
         IsEnabled = FoldersOf(_data).All(Directory.Exists);
     }
 
-    /// <summary>Whether there is a collector to send the log to.</summary>
+    /// <summary>Whether a node is available to collect this log.</summary>
     public bool IsEnabled { get; set; }
 
     /// <summary>Returns the log folders, the one for audit and security entries first.</summary>

@@ -2,7 +2,7 @@ using Pryv.V1;
 
 namespace Pryvd.LogCollection;
 
-/// <summary>A source of log lines on this node that are waiting to be sent, starting at a saved position.</summary>
+/// <summary>Log lines on this node that have not been sent to a collector yet. Reading starts at a saved position.</summary>
 internal interface IBacklog
 {
     /// <summary>Name of the source, for log messages.</summary>

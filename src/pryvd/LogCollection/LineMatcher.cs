@@ -17,8 +17,8 @@ internal sealed class LineMatcher
     private readonly byte[][] _members;
 
     /// <summary>
-    /// The byte patterns that select the log lines of the requested instance. A line must contain at least one pattern. There can
-    /// be two: one for the instance's own lines, and one for the lines of its services (parts).
+    /// Byte patterns that select the log lines of the requested instance; a line must contain one of them. One pattern matches
+    /// the instance itself, and a second one may match its individual services.
     /// </summary>
     private readonly byte[][] _subjects;
     private readonly byte[] _text;

@@ -7,7 +7,7 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.LogCollection;
 
-/// <summary>Receives log lines from the nodes that are allowed to use this node as their collector.</summary>
+/// <summary>Receives log lines from the nodes that may send their logs to this node.</summary>
 internal sealed class LogIntake
 {
     /// <summary>Limits the lines per gRPC message, because a line can be up to 64 KiB and a message at most 8 MiB.</summary>
@@ -86,8 +86,8 @@ internal sealed class LogIntake
     }
 
     /// <summary>
-    /// Returns the calling node if this collector may accept logs from its datacenter, and throws otherwise. The collector checks
-    /// this itself, because the caller's settings may be outdated.
+    /// Returns the calling node, or throws if this log collector may not accept logs from that node's datacenter. The collector
+    /// checks this itself, because the caller's settings may be outdated.
     /// </summary>
     private Node Authorize(NodeId caller)
     {

@@ -13,10 +13,10 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
 {
     private const string TaskName = "log shipping";
 
-    /// <summary>How often the node checks whether there is a collector.</summary>
+    /// <summary>How often to check whether a node is available to collect the logs.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long other collectors are preferred after sending to a collector has failed.</summary>
+    /// <summary>After sending to a log collector fails, other collectors are preferred for this long.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<NodeId, DateTimeOffset> _avoidUntil = [];

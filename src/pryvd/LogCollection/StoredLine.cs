@@ -65,8 +65,8 @@ internal static class StoredLine
     }
 
     /// <summary>
-    /// Returns the bytes of a JSON property with the given value, for searching stored lines without parsing them. The pattern
-    /// cannot match inside a log message, because quotes are escaped there.
+    /// Returns the bytes of "name":"value", to search stored JSON lines without parsing them. This cannot match inside a log
+    /// message, because quotes are escaped there.
     /// </summary>
     /// <param name="isExact">True to match the whole value, false to match a prefix.</param>
     public static byte[] Member(string name, string value, bool isExact = true) =>

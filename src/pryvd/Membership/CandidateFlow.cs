@@ -11,9 +11,9 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Turns an observer (a node outside the Raft group) into a Raft member that may later vote. The leader adds the node as a
-/// learner with a new member id. The node then creates a Raft log that starts at its applied state. If the node crashes between
-/// these steps, it continues as an observer and the leader asks it again.
+/// Turns an observer (a node outside the Raft group) into a Raft member. First the leader adds the node as a learner with a new
+/// member id. Then the node creates a Raft log from its current state. After a crash between the two steps, the node stays an
+/// observer and the leader asks again.
 /// </summary>
 internal static class CandidateFlow
 {
@@ -47,8 +47,8 @@ internal static class CandidateFlow
     }
 
     /// <summary>
-    /// Whether the node is healthy and can checkpoint its state database. This is checked before the node asks the leader to add
-    /// it as a Raft member, because every such request changes the membership.
+    /// Whether the node is healthy and can checkpoint its state database. Check this before asking to become a Raft member,
+    /// because the leader changes the membership on every such request.
     /// </summary>
     private static bool CanCheckpoint(NodeHost host, StateStore store)
     {

@@ -4,8 +4,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Records the address of a cloned machine that has the same node identity as this one. A clone is detected when it contacts this
-/// machine to ask whether the node is already running (promise M14 in docs/promises.md).
+/// Remembers the address of a machine that was cloned from this node. A clone is noticed when it asks this machine whether the
+/// node is already running. See M14 in docs/promises.md.
 /// </summary>
 public sealed class CloneDetector(TimeProvider clock)
 {
@@ -14,12 +14,15 @@ public sealed class CloneDetector(TimeProvider clock)
     /// <summary>A random id that is new for each start of this daemon.</summary>
     public string RunId { get; } = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
 
-    /// <summary>The clone's address, or null if no clone has contacted this node recently.</summary>
+    /// <summary>
+    /// The address of a machine that uses this node's identity, such as a cloned VM. Null if no such machine has contacted this
+    /// node recently.
+    /// </summary>
     public string? Address =>
         _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.ReminderInterval ? last.Address : null;
 
-    /// <summary>Records that a cloned machine with this node's identity has contacted this node.</summary>
-    /// <returns>True if the clone is newly detected or has a new address.</returns>
+    /// <summary>Records that a clone of this machine, which uses the same node identity, has contacted this node.</summary>
+    /// <returns>True if this cloned machine was not known before or has a new address.</returns>
     public bool RecordProbe(string address)
     {
         var before = Address;

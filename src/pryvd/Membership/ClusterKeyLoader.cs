@@ -3,7 +3,6 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Membership;
 
-/// <summary>Loads the cluster's keys, if this node has them.</summary>
 internal static class ClusterKeyLoader
 {
     /// <summary>Loads the keys. The caller must dispose them.</summary>

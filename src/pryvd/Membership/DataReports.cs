@@ -52,8 +52,8 @@ internal static class DataReports
     ) => CallAsync(leader, session, OldDiskMethod, command, cancel);
 
     /// <summary>
-    /// Records in the cluster that an instance's data is about to be replaced. Call this before replacing the data, so that a
-    /// failover cannot bring the old data back from a standby copy.
+    /// Records in the cluster that an instance's data is about to be replaced. Call this first, so that a failover cannot bring
+    /// the old data back from a standby copy.
     /// </summary>
     /// <exception cref="RpcException">No leader recorded the replacement.</exception>
     public static async Task RecordReplacementAsync(
@@ -72,7 +72,7 @@ internal static class DataReports
         }
     }
 
-    /// <summary>Returns when the command is applied on this node.</summary>
+    /// <summary>Sends the request and returns once its command has been applied on this node.</summary>
     private static async Task CallAsync(
         LeaderCalls leader,
         ClusterSession session,

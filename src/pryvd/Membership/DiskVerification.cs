@@ -20,8 +20,8 @@ namespace Pryvd.Membership;
 internal sealed class DiskVerification(NodeHost host, ClusterSession session, LeaderCalls leaderCalls)
 {
     /// <summary>
-    /// How long an instance without a standby copy or replica waits to start while the node checks whether its disk was restored
-    /// from an old image. An old image may contain an instance that has since moved to another node.
+    /// After startup, the node checks whether its disk was restored from an old image, which may contain instances that have
+    /// since moved. An instance without a standby copy or replica waits at most this long for that check.
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
@@ -32,8 +32,9 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How many hours this node's uptime counter may be behind the value that a peer reports before the disk counts as an old
-    /// image. The counters of machines restored from images taken at about the same time can differ by one hour.
+    /// A disk counts as restored from an old image if its uptime counter is more than this many hours behind the value that a
+    /// peer reports. The tolerance is needed because images of several machines taken at about the same time can differ by one
+    /// hour.
     /// </summary>
     private const long HoursTolerance = 1;
 
@@ -66,8 +67,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>
-    /// Makes one attempt to verify that the disk was not restored from an old image. The attempt is cancelled if the leader
-    /// changes, so that waiting for dead nodes does not delay the next attempt.
+    /// Checks once that the disk was not restored from an old image. A leader change cancels the check, so that the next attempt
+    /// need not wait for dead nodes to time out.
     /// </summary>
     private async Task TryAsync(Task leaderMoved)
     {
@@ -97,8 +98,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return;
         }
 
-        // Check whether the leader has answered. Until 0.6: a leader that runs release 0.4 reports neither that it is the leader
-        // nor its commit index, so its answer is recognized by the missing index.
+        // Check whether the leader has answered. Until 0.6: a leader of release 0.4 does not say that it is the leader. Its
+        // answer is recognized by the missing commit index.
         var isLed = leads || fromLeader is { Leads: true } or { HasCommit: false };
         if (isLed)
         {
@@ -119,13 +120,13 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return;
         }
 
-        await JudgeHomesAsync(StandbyMoments(answers), isLed, cancel);
+        await JudgeHomesAsync(StandbySnapshotTimes(answers), isLed, cancel);
     }
 
     /// <summary>
-    /// Whether to keep waiting for a node that has not answered and whose standby copies may be newer than this node's data.
-    /// After a full cluster restart, such a node often starts a few seconds after the quorum has formed. The wait ends when the
-    /// leader marks that node as unresponsive, or after a timeout.
+    /// Whether to keep waiting for an answer from a node whose standby copies may be newer than this node's data. After a full
+    /// cluster restart, that node may start a few seconds later than the majority. The wait ends when the leader marks it as
+    /// unresponsive, or after a timeout.
     /// </summary>
     private bool ShouldWaitForStandbyNodes()
     {
@@ -166,8 +167,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             await DataReports.RecordOldDiskAsync(leaderCalls, session, command, cancel);
         }
 
-        // Increment the node's start counter only after the disk is verified. Otherwise a node restored from an old image could
-        // restart until its counter matches the one recorded in the cluster.
+        // Count this start only after the disk is verified. Otherwise a node restored from an old image could escape detection by
+        // restarting until its count matches the cluster's.
         if (!_isStartCounted)
         {
             _isStartCounted = true;
@@ -178,10 +179,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         Trust.Verify();
     }
 
-    /// <summary>
-    /// Allows an instance to start without a leader once the nodes with its standby copies have confirmed that they store no
-    /// newer data.
-    /// </summary>
+    /// <summary>Lets an instance start without a leader, once its standby node has confirmed that it has no newer data.</summary>
     private void ReleaseConfirmed(ClusterState state, Dictionary<InstanceId, long> standbys)
     {
         foreach (var assignment in state.Running.Assignments.On(_self))
@@ -194,7 +192,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     }
 
     /// <summary>Rejoins the cluster and returns true if a peer's answer shows that this node's log is outdated.</summary>
-    /// <exception cref="SessionException">This machine is a clone and must not replace the original.</exception>
+    /// <exception cref="SessionException">This machine is a clone of another node and must not replace that node.</exception>
     private async Task<bool> RejoinIfLogIsOldAsync(IEnumerable<StartAnswer?> answers, CancellationToken cancel)
     {
         if (answers.OfType<StartAnswer>().FirstOrDefault(ProvesOldLog) is not { } proof)
@@ -202,8 +200,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return false;
         }
 
-        // The peer's answer suggests that this node's log is outdated, but that may be a race. This node publishes its log
-        // position only after it has acknowledged entries to the peer. Wait for the next Raft step and check again.
+        // The peer's answer suggests that this node's log is outdated. This may be a race, because this node acknowledges entries
+        // before it updates the log position that is read here. Wait for the next Raft step and check again.
         var answeredAt = Stopwatch.GetTimestamp();
         while (session.LastStepTimestamp <= answeredAt)
         {
@@ -262,7 +260,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             .ToDictionary(peer => peer.Node, peer => peer.Address);
     }
 
-    private static Dictionary<InstanceId, long> StandbyMoments(IEnumerable<StartAnswer?> answers)
+    private static Dictionary<InstanceId, long> StandbySnapshotTimes(IEnumerable<StartAnswer?> answers)
     {
         var moments = new Dictionary<InstanceId, long>();
         foreach (var (name, snapshotTimeMs) in answers.OfType<StartAnswer>().SelectMany(answer => answer.Standbys))

@@ -6,17 +6,17 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Ensures that a node runs on only one machine. A cloned machine is normally rejected at startup (<see cref="StartCheck"/>).
-/// This class handles clones that could not reach the original at startup. Once the two machines can connect, the daemon stops on
-/// the machine that the cluster does not know.
+/// Ensures that a node runs on only one machine. A cloned machine is normally rejected at startup (<see cref="StartCheck"/>), but
+/// only if it can reach the original. This class covers the other case: once the two can connect, the daemon stops on the machine
+/// that the cluster does not know.
 /// </summary>
 internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
 {
     private long _checkedAt = host.Clock.GetTimestamp();
 
     /// <summary>
-    /// Returns true if this node runs only on this machine. Peers are queried only if the cluster has another address for the
-    /// node or the leader is not in contact.
+    /// Returns true if no other machine runs as this node. Asks peers only if the cluster has a different address for this node
+    /// or the leader is silent.
     /// </summary>
     public async Task<bool> IsOnlyCopyAsync()
     {
@@ -46,7 +46,7 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
         {
             if (error.RunsAt is not null)
             {
-                // Stop the local instances, because they also run on the other machine.
+                // Stop the instances on this machine, because another machine with the same node id runs them too.
                 await host.RetireAsync(session, error.Message);
                 HandleStartFailure(error, host, session.Context);
                 await host.Workloads.StopAllRunsAsync();

@@ -33,7 +33,7 @@ public sealed record RestoreRequest(
     string? Address
 )
 {
-    /// <summary>Omits the recovery key, so that it is never logged.</summary>
+    /// <summary>Omits the recovery key from the text, so that the key is never logged.</summary>
     public override string ToString() => $"{File} to {DataDir}";
 }
 
@@ -51,7 +51,7 @@ public sealed record RestoredState(string Cluster, string Node, long Epoch, long
 /// <param name="Epoch">The cluster's epoch (a counter that increases with each recovery) when the snapshot was taken.</param>
 /// <param name="Term">Term of the last included log entry.</param>
 /// <param name="Index">Index of the last included log entry.</param>
-/// <param name="ClusterVersion">The cluster's command set version, which a daemon must support to read the snapshot.</param>
+/// <param name="ClusterVersion">The cluster version that a daemon must support to read the snapshot.</param>
 /// <param name="Digest">Hash of the cluster state in the snapshot, as printed by 'pryvd raft digest'.</param>
 /// <param name="Bytes">Size of the file.</param>
 /// <param name="Nodes">Number of nodes.</param>

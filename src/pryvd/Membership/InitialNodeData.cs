@@ -12,7 +12,7 @@ namespace Pryvd.Membership;
 /// </summary>
 internal static class InitialNodeData
 {
-    /// <summary>Creates an empty Raft log for a member, or the file that identifies the node as an observer.</summary>
+    /// <summary>Creates an empty Raft log. For a node outside the Raft group, creates a marker file instead.</summary>
     /// <param name="folder">The node's data folder.</param>
     /// <param name="clusterId">Id of the cluster.</param>
     /// <param name="member">The node's new member id, or empty for an observer.</param>

@@ -35,7 +35,7 @@ public sealed class LeaderCalls(NodeHost host)
     /// Registers a handler that runs on the leader after a linearizable read barrier. The barrier ensures that this node is still
     /// the leader and has applied all committed entries (invariant 6 in docs/promises.md).
     /// </summary>
-    /// <param name="method">Full name of the method.</param>
+    /// <param name="method">The full name of the gRPC method.</param>
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
     public void Register<TRequest, TReply>(string method, Func<TRequest, Actor, CancellationToken, Task<TReply>> handle)
         where TRequest : IMessage<TRequest>, new()
@@ -53,7 +53,7 @@ public sealed class LeaderCalls(NodeHost host)
     /// Registers a handler that runs on the leader without first confirming its leadership. Use this for a method that needs no
     /// cluster state, or that checks for itself that the state is current.
     /// </summary>
-    /// <param name="method">Full name of the method.</param>
+    /// <param name="method">The full name of the gRPC method.</param>
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
     /// <param name="runsInline">
     /// True to run the handler directly on the thread that reads forwarded calls. The handler must then be fast, because it

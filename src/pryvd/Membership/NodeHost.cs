@@ -46,8 +46,8 @@ public sealed class NodeHost : IAsyncDisposable
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
         if (IdentityFolder.Exists)
         {
-            // The local socket accepts requests before the log and state are loaded. If the node already belongs to a cluster,
-            // set its phase to Joining now, so that it rejects 'pryvd init' during that time.
+            // The local socket accepts requests before the state is loaded. A node that is already in a cluster must reject
+            // 'pryvd init' during that time, so set the phase to Joining now.
             (Phase, Error) = (NodePhase.Joining, "The daemon is starting and is loading its log and state.");
 
             // Load and verify keys and certificates while the ports are being opened.
@@ -91,8 +91,8 @@ public sealed class NodeHost : IAsyncDisposable
     public string Error { get; private set; } = "";
 
     /// <summary>
-    /// The object through which the node takes part in its cluster, or null if there is none. If the node stopped with an error,
-    /// the object stays available as long as the cluster state is still readable.
+    /// The node's current cluster session, or null if there is none. After an error has stopped the node, the session stays
+    /// available as long as the cluster state can still be read.
     /// </summary>
     public ClusterSession? Session => _session;
 
@@ -144,7 +144,7 @@ public sealed class NodeHost : IAsyncDisposable
         using var lockScope = await _lock.AcquireAsync();
         if (_session is not null)
         {
-            // An init or join request on the local socket has already started this node.
+            // This node was already started by an init or join request.
             return;
         }
 
@@ -308,8 +308,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Resets an observer (a node outside the Raft group) after the cluster was recovered or restored. The local copy of the
-    /// cluster state may contain changes that the cluster discarded, so it is moved to another folder and downloaded again.
+    /// Resets a node outside the Raft group after the cluster was recovered or restored. Its copy of the cluster state may
+    /// contain discarded changes, so the copy is moved aside and downloaded again.
     /// </summary>
     internal async Task ResetForNewEpochAsync(ObserverSession session, Epoch epoch)
     {
@@ -340,8 +340,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Rejoins the cluster after this node's disk was found to be restored from an older image. The current ClusterSession ends,
-    /// but running instances are not stopped.
+    /// Rejoins the cluster after this node's disk turned out to be restored from an old image. Ends the current ClusterSession
+    /// but leaves the instances running.
     /// </summary>
     internal async Task RejoinWithOldDiskAsync(ClusterSession session, SessionException error)
     {
@@ -397,16 +397,16 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns true if a failed membership change was partly applied: it stopped the ClusterSession, installed or deleted the
-    /// node's certificates, or cancelled a rejoin.
+    /// Returns true if a failed join or leave got partway: it stopped the ClusterSession, installed or deleted certificates, or
+    /// cancelled a rejoin.
     /// </summary>
     private bool IsIncomplete(bool hadSession, bool hadIdentity) =>
         _session is null
         && (hadSession || hadIdentity != IdentityFolder.Exists || (Phase == NodePhase.Joining && !_rejoin.IsRunning));
 
     /// <summary>
-    /// Restarts the node's ClusterSession if a failed membership change left it stopped. Otherwise the node would appear to be
-    /// running without taking part in the cluster. If the restart fails too, the process exits.
+    /// If a failed join or leave left the node's ClusterSession stopped, starts it again. Otherwise the node would seem to run
+    /// but not take part in the cluster. If that fails too, the process exits.
     /// </summary>
     private async Task ResumeAfterFailureAsync(Exception failure)
     {
@@ -453,9 +453,9 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the ClusterSession to end and handles the cause. The daemon stays up to report the error in two cases: a command
-    /// needs a newer pryvd version, or this node's state differs from the cluster's. A TimeoutException is ignored, because it
-    /// can result from waiting for disk space while stopping. Any other failure makes the process exit.
+    /// Waits for the cluster session to end, and exits the process if it failed. In two cases the daemon stays up to report the
+    /// error instead: a command needs a newer pryvd version, or this node's state differs from the cluster's. A TimeoutException
+    /// is ignored, because waiting for disk space during a stop can cause one.
     /// </summary>
     private async Task WatchAsync(ClusterSession session)
     {

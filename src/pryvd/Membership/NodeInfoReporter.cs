@@ -72,8 +72,8 @@ internal sealed class NodeInfoReporter(
             session.Context.CountHour();
         }
 
-        // Send no report until this node has verified that its disk was not restored from an old image. That check compares the
-        // local count of daemon starts with the count recorded in the cluster, and a report would overwrite the recorded count.
+        // Send no report until this node has verified that its disk was not restored from an old image. The check compares the
+        // daemon's start count on disk with the count stored in the cluster. A report would overwrite the cluster's count.
         var trustChanged = session.Context.Trust.Changed;
         if (!session.Context.Trust.IsVerified)
         {
@@ -106,8 +106,8 @@ internal sealed class NodeInfoReporter(
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
         if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
         {
-            // Until 0.6: while the cluster still uses an older command set version, encode the node's warnings as tags. Sending
-            // them as a list would raise that version, and the upgrade of pryvd could then no longer be rolled back.
+            // Until 0.6: while the cluster version is below 5, send the node's warnings as tags. Sending them as a list would
+            // raise the version, and pryvd could then no longer be downgraded.
             (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
         }
 
@@ -133,8 +133,8 @@ internal sealed class NodeInfoReporter(
     }
 
     /// <summary>
-    /// Returns the node's configured tags, plus tags that describe its status. One status tag marks a former log collector that
-    /// still stores logs, so that log searches include the node. Another holds the number of times the daemon has started.
+    /// Returns the node's configured tags plus internal tags. One internal tag counts the daemon's starts. Another marks a node
+    /// that no longer collects logs but still stores some, so that log searches include the node.
     /// </summary>
     private TagSet TagsOf(Node node)
     {
@@ -167,9 +167,9 @@ internal sealed class NodeInfoReporter(
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// Returns the disk problem that the node should report, or null until all nodes support such reports. The problem's text
-    /// contains numbers that change constantly. To limit writes to the cluster, the text is refreshed only occasionally while the
-    /// kind of problem stays the same.
+    /// Returns the disk problem that the node should report, or null if some nodes are too old for such reports. The problem's
+    /// text contains numbers that change constantly. To limit writes, the text is refreshed only occasionally, unless the kind of
+    /// problem changes.
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {

@@ -101,8 +101,8 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     }
 
     /// <summary>
-    /// Creates a Raft log that starts at the snapshot, with this node as the only member. The log uses the next epoch, a counter
-    /// that increases with each recovery.
+    /// Creates a Raft log that starts at the snapshot, with this node as the only member. Increments the epoch, which counts
+    /// cluster recoveries.
     /// </summary>
     private static Epoch CreateLog(DataFolder folder, StateStore store, ClusterInfo cluster, Node node, string address)
     {

@@ -16,9 +16,9 @@ using Member = Pryv.Consensus.Membership.Member;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Recovers the cluster by force after the quorum is permanently lost. This node continues alone with its own Raft log. The
-/// cluster's epoch (a counter of recoveries) is increased, which excludes the old members. Log entries stored only on the old
-/// members are lost, and uncommitted entries in this node's log become committed.
+/// Recovers the cluster by force after the quorum is lost for good. This node continues alone with its own Raft log, in a new
+/// epoch that locks out the old members. Entries that only they stored are lost, and this node's uncommitted entries become
+/// committed.
 /// </summary>
 internal static class RecoverFlow
 {

@@ -61,9 +61,8 @@ internal static class RejoinFlow
         PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
-            // Write the cluster's count of this node's daemon starts to the local disk. If the local count stayed lower, the disk
-            // would again be mistaken for an old image. This matters only for nodes outside the Raft group (observers), because a
-            // Raft member gets a new member id, which resets the count.
+            // Copy the cluster's count of this node's starts to disk. A lower local count would make the disk look like an old
+            // image again. Raft members do not need this, because their count restarts with their new member id.
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 
@@ -76,7 +75,7 @@ internal static class RejoinFlow
     }
 
     /// <summary>
-    /// Creates the node's new Raft log, or the file that identifies it as an observer. Retries while the disk is full, because
+    /// Creates the node's new Raft log or, for a node without a log, its identity file. Retries while the disk is full, because
     /// the cluster has already readmitted the node.
     /// </summary>
     private static async Task CreateAsync(NodeHost host, RejoinReply reply, CancellationToken stop)

@@ -10,7 +10,7 @@ internal sealed class RejoinTask
 
     public bool IsRunning => !_running.IsCompleted;
 
-    /// <summary>Starts the task.</summary>
+    /// <summary>Starts rejoining the cluster in the background.</summary>
     /// <param name="rejoin">Completes when the node has rejoined or the task is cancelled.</param>
     public void Start(Func<CancellationToken, Task> rejoin)
     {

@@ -10,8 +10,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Decrypts secret variables on this node. A node without the cluster's keys asks the leader, which re-encrypts each value with
-/// that node's public key, so that values cross the network only encrypted.
+/// Decrypts secret variables on this node. A node without the cluster's keys asks the leader, which re-encrypts each value for
+/// that node. Values never cross the network in plain text.
 /// </summary>
 internal sealed class SecretDecryptor(NodeHost host, LeaderCalls leader)
 {

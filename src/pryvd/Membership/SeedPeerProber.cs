@@ -8,8 +8,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Finds the cluster again after all node addresses have changed at once. While no leader is in contact, it asks the hosts listed
-/// as peers in the configuration file for their node ids.
+/// Finds the cluster again after all node addresses have changed at once. While no leader is reachable, asks each peer in the
+/// configuration file for its node id.
 /// </summary>
 internal sealed class SeedPeerProber(NodeHost host, ClusterSession session)
 {

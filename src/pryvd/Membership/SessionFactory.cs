@@ -11,8 +11,8 @@ namespace Pryvd.Membership;
 internal static class SessionFactory
 {
     /// <summary>
-    /// Opens a MemberSession if the node has a Raft log, otherwise an ObserverSession. A node has both a log and the file that
-    /// marks it as an observer if its promotion to a Raft member was interrupted. In that case the file is deleted.
+    /// Opens a MemberSession if the node has a Raft log, otherwise an ObserverSession. If an observer was interrupted while
+    /// becoming a Raft member, it has a log but also still has its observer file. That file is then deleted.
     /// </summary>
     /// <exception cref="SessionException">The node cannot run with the existing data.</exception>
     public static async Task<ClusterSession> OpenAsync(NodeHost host, SessionContext context, CancellationToken stop)

@@ -336,8 +336,8 @@ internal sealed record MetricDefinition(
         Gauge(name, help, source => source.Session is { } session ? read(session) : null);
 
     /// <summary>
-    /// Defines a metric that reports quantiles of a duration, in seconds. Only Raft members measure such metrics. The metric is
-    /// omitted while there are too few samples.
+    /// Defines a metric with quantiles of a duration, in seconds. Only Raft members report it, and only once there are enough
+    /// samples.
     /// </summary>
     public static MetricDefinition Durations(string name, string help, Func<MemberSession, Samples?> read) =>
         Gauge(name, help, ["quantile"], source =>

@@ -10,7 +10,7 @@ namespace Pryvd.Metrics;
 
 /// <summary>The data sources for one collection of metrics.</summary>
 /// <param name="Session">Null while the node is not in a cluster.</param>
-/// <param name="Counts">The counters about the instances on this node.</param>
+/// <param name="Counts">Metric counters for the instances on this node.</param>
 /// <param name="Statsd">Metrics that instances sent over StatsD.</param>
 internal sealed record MetricSource(NodeHost Host, ClusterSession? Session, InstanceCounts Counts, StatsdSeries Statsd)
 {

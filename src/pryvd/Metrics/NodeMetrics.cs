@@ -9,8 +9,7 @@ namespace Pryvd.Metrics;
 internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSeries statsd)
 {
     /// <summary>
-    /// Labels added to every metric, so that the monitoring system can tell the nodes apart, whether it scrapes the metrics or
-    /// receives them by push.
+    /// Labels added to every metric, both scraped and pushed, so that the monitoring system can tell the nodes apart.
     /// </summary>
     public IReadOnlyList<(string Name, string Value)> CommonLabels =>
         [("node", host.Identity?.Cluster.NodeName ?? host.Options.Name), ("datacenter", host.Options.Datacenter)];

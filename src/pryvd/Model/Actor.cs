@@ -6,8 +6,8 @@ namespace Pryvd.Model;
 public sealed record Actor(string Node, int Uid, int Pid)
 {
     /// <summary>
-    /// The name and address of the HTTP client that made the change, or empty for other clients. The value is not stored in a
-    /// field of its own, but as part of the change's reason text.
+    /// The name and address of the HTTP client that made the change, or empty for other clients. This value is stored inside the
+    /// text that gives the reason for the change.
     /// </summary>
     public string Remote { get; init; } = "";
 

@@ -25,7 +25,10 @@ public sealed partial record BackupSettings
     /// <summary>The key under which the cluster state stores the time of the last scheduled backup.</summary>
     public const string Scheduled = "schedule";
 
-    /// <summary>Describes a backup whose files changed while they were read. Code uses the result code instead.</summary>
+    /// <summary>
+    /// The message for a backup whose files changed while they were read. It is for display only; to detect this case, check the
+    /// result code.
+    /// </summary>
     public const string Inconsistent = "not a point-in-time copy, so it may be inconsistent";
 
     /// <summary>The cluster version that introduced these settings.</summary>
@@ -93,7 +96,7 @@ public sealed partial record BackupSettings
         };
 
     /// <summary>Returns the node that hosts the repository folder, or null if all nodes access the repository directly.</summary>
-    /// <param name="to">A value of <see cref="To"/>.</param>
+    /// <param name="to">The backup location, as in <see cref="To"/>.</param>
     public static string? NodeOf(string to) =>
         to.Split(':', 2) is [var node, ['/', ..]] && Names.IsName(node) && !Schemes.Contains(node) ? node : null;
 

@@ -13,21 +13,22 @@ public sealed record ClusterInfo
 
     public required Epoch Epoch { get; init; }
 
-    /// <summary>The version of the Raft command set that all cluster members support. The version never decreases.</summary>
+    /// <summary>The highest version of the Raft commands that all nodes support. It never decreases.</summary>
     public required uint ClusterVersion { get; init; }
 
     public required ByteString AuthorityCertificate { get; init; }
 
-    /// <summary>The CA key and the cluster's sealing key, encrypted with the operator's recovery key.</summary>
+    /// <summary>
+    /// The CA key and the key that encrypts the cluster's secrets. Both are encrypted with the operator's recovery key.
+    /// </summary>
     public required ByteString WrappedKeys { get; init; }
 
     public required ByteString RecoveryPublicKey { get; init; }
 
     /// <summary>
-    /// The previous timeout, in milliseconds, after which a silent node is declared dead. Nonzero only if the timeout was lowered
-    /// recently; after several changes, this is the longest previous value. It stays set while leases granted under the old
-    /// timeout may be valid and nodes may still report at the old interval. The value is replicated because later leaders need it
-    /// too.
+    /// If the timeout for declaring a silent node dead was lowered recently: the longest earlier value in milliseconds. Otherwise
+    /// 0. It stays set while old leases may be valid and nodes may still report at the old interval. It is replicated because
+    /// later leaders need it too.
     /// </summary>
     public int PreviousDeadTimeoutMs { get; init; }
 

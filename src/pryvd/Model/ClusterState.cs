@@ -75,7 +75,9 @@ public sealed record ClusterState
     /// </summary>
     public long TimeMs { get; init; }
 
-    /// <summary>Position of the newest pruned event. A reader that resumes from an earlier position has missed events.</summary>
+    /// <summary>
+    /// Position of the last event that was deleted as too old. A reader that resumes from before it has missed events.
+    /// </summary>
     public EventPosition EventsPrunedTo { get; init; } = EventPosition.Zero;
 
     /// <summary>
@@ -90,8 +92,8 @@ public sealed record ClusterState
             .DistinctBy(found => found.Machine.Name);
 
     /// <summary>
-    /// Returns a recorded timestamp, corrected in case the cluster time was set back. If the timestamp now lies in the future,
-    /// returns the time to which the clock was set back (invariant 12 in docs/promises.md).
+    /// Returns the timestamp, unless it lies in the future because the cluster time was set back. In that case, returns the time
+    /// to which it was set back. See invariant 12 in docs/promises.md.
     /// </summary>
     public long PastMs(long recordedMs) =>
         recordedMs > TimeMs && Cluster is { TimeSetBackMs: > 0 and var setBack } ? setBack : recordedMs;

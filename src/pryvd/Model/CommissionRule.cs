@@ -6,7 +6,7 @@ namespace Pryvd.Model;
 /// </summary>
 /// <param name="Name">Pattern for the machine name, in which <c>*</c> matches any text. Empty matches all names.</param>
 /// <param name="Tag">A tag that the machine must have, as KEY or KEY=VALUE, or empty.</param>
-/// <param name="Group">The group to assign, or empty.</param>
+/// <param name="Group">The group that matching machines are put in, or empty.</param>
 /// <param name="Tags">Tags to assign in addition to those from the discovery source.</param>
 public sealed record CommissionRule(string Name, string Tag, string Group, TagSet Tags)
 {

@@ -4,8 +4,8 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Helpers for detecting that a node's disk was cloned or restored from an older image. Each node reports its start count and
-/// hours of uptime in an internal tag, which is hidden from operators.
+/// Detects that a node's disk was cloned or restored from an older image. For this, each node reports its number of starts and
+/// hours of uptime in a hidden tag.
 /// </summary>
 public static class DiskCopies
 {
@@ -23,7 +23,7 @@ public static class DiskCopies
     /// <summary>Returns the start count reported for this member, or 0.</summary>
     public static long StartsOf(Node node, MemberId member) => Number(node, member, 1);
 
-    /// <summary>Returns the hours of uptime reported for this member, or 0.</summary>
+    /// <summary>Returns the hours of uptime that the node reported for this Raft member id, or 0.</summary>
     public static long HoursOf(Node node, MemberId member) => Number(node, member, 2);
 
     private static long Number(Node node, MemberId member, int index) =>
@@ -40,13 +40,15 @@ public static class DiskCopies
     public static bool DiffersOnlyInCounts(TagSet before, TagSet now) =>
         before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
 
-    /// <summary>Returns the address at which a clone of the node's machine is running, or null.</summary>
+    /// <summary>
+    /// If a copy of the node's machine (such as a cloned VM) is running, returns its address. Otherwise returns null.
+    /// </summary>
     public static string? CloneAddressOf(Node node) =>
         node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
     /// <summary>
-    /// Returns instructions for replacing a permanently lost machine with its disk clone, or null if no clone is known. The
-    /// operator must not remove the node from the cluster, because the clone uses the same certificate.
+    /// If a node's disk was cloned to another machine, explains how to let the clone replace the lost original. Returns null if
+    /// no clone is known. The node must not be removed from the cluster, because the clone uses its certificate.
     /// </summary>
     public static string? Advice(Node node) =>
         CloneAddressOf(node) is { } address

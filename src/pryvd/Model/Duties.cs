@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Helpers for the node roles manager, worker, router and logs. Roles are stored as tags, such as <c>duty.logs=yes</c>, so they
-/// can be set on the node or in the cluster, and components can require them. A node without such tags is a manager and a worker.
+/// The node roles manager, worker, router and logs. Roles are stored as tags, such as <c>duty.logs=yes</c>. They can thus be set
+/// on the node or in the cluster, and components can require them. By default a node is a manager and a worker.
 /// </summary>
 public static class Duties
 {
@@ -14,7 +14,7 @@ public static class Duties
 
     private static readonly string[] Keys = [.. Enum.GetNames<Duty>().Select(name => Prefix + name.ToLowerInvariant())];
 
-    /// <summary>The tag for a node that no longer collects logs but still stores the logs that it collected earlier.</summary>
+    /// <summary>The tag for a node that no longer collects logs, but still stores those that it collected earlier.</summary>
     public static TagSet RetainedLogsTag { get; } = TagSet.From([KeyValuePair.Create(RetainedLogsKey, Yes)]);
 
     public static IReadOnlyList<Duty> Defaults { get; } = [Duty.Manager, Duty.Worker];

@@ -2,7 +2,7 @@ namespace Pryvd.Model;
 
 /// <summary>
 /// The name of the object that an event is about, such as <c>var/cluster/KEY</c> or <c>node/NAME</c>. For a variable, the string
-/// is built only when it is read. Every variable write creates an event on every node, but few events are ever read.
+/// is built lazily, because every variable write creates an event on every node and few events are ever read.
 /// </summary>
 public readonly struct EventSubject : IEquatable<EventSubject>
 {
@@ -46,7 +46,8 @@ public readonly struct EventSubject : IEquatable<EventSubject>
     public override string ToString() => _text ?? $"{VariablePrefix}{_variable.Scope}/{_variable.Key}";
 
     /// <summary>
-    /// Compares one segment of the name with the start of the remaining prefix, and advances past the compared characters.
+    /// Returns whether the segment and the remaining prefix match for as far as both go. Removes the compared characters from the
+    /// prefix.
     /// </summary>
     private static bool ConsumeSegment(string segment, ref ReadOnlySpan<char> remaining)
     {

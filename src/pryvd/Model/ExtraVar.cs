@@ -76,8 +76,8 @@ public sealed record ExtraVar
     }
 
     /// <summary>
-    /// A copy of this version of the variable with its value hidden. The variable's history shows this copy if the variable later
-    /// became a secret. The old value is hidden because it may still be in use or may reveal the current value.
+    /// A copy of this variable version with its value hidden. It is shown in the history of a variable that later became a
+    /// secret, because the old value may still be in use or may reveal the current one.
     /// </summary>
     public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = UndecryptableValue };
 }

@@ -7,17 +7,24 @@ namespace Pryvd.Model;
 /// </summary>
 public static class LegacyPhrases
 {
-    /// <summary>Part of the reason for placing an instance on the node that has its data.</summary>
+    /// <summary>A phrase in the message that explains why an instance was placed on the node with its data.</summary>
     public const string DataOnNode = "its data is on node";
 
-    /// <summary>Part of the advice for a lost instance whose previous node still has its data.</summary>
+    /// <summary>
+    /// Phrase in the status of an instance that lost its data. It says that the instance's previous node still has a copy.
+    /// </summary>
     public const string PreviousCopy = "still has it as it was when it moved away";
 
-    /// <summary>Part of the advice for a lost instance that has a standby.</summary>
+    /// <summary>Phrase in the status of an instance that lost its data. It says that a standby copy is available.</summary>
     public const string Standby = "lets it go on with its standby on node";
 
-    /// <summary>Stands for <see cref="BackupSettings.Inconsistent"/> in the result of a backup.</summary>
+    /// <summary>
+    /// The wording that release 0.4 uses in a backup result instead of <see cref="BackupSettings.Inconsistent"/>.
+    /// </summary>
     public const string InconsistentBackup = "not of one moment, so it may not open";
+
+    /// <summary>The start of the message that lists the variables that an instance needs but that are not set.</summary>
+    public const string UnsetVariables = "not set for it on node";
 
     private const string WaitingPart = "waits ";
 
@@ -27,7 +34,7 @@ public static class LegacyPhrases
 
     public static bool SaysDataOnNode(string reason) => reason.Contains(DataOnNode, StringComparison.Ordinal);
 
-    /// <summary>Whether the status text of a lost instance mentions data that is newer than the last backup.</summary>
+    /// <summary>Whether the status text of an instance that lost its data mentions a copy newer than the last backup.</summary>
     public static bool SaysNewerData(string detail) =>
         detail.Contains(PreviousCopy, StringComparison.Ordinal) || detail.Contains(Standby, StringComparison.Ordinal);
 

@@ -55,7 +55,9 @@ public static class LegacyWarningTags
         }
     }
 
-    /// <summary>Removes the internal warning tags that were never shown to operators.</summary>
+    /// <summary>
+    /// Removes the tags that older nodes use internally to report warnings. These tags are not shown to operators.
+    /// </summary>
     public static TagSet Hide(TagSet tags) => tags.Without([NeedsKey, CloneKey]);
 
     private static (string Key, string Item) Encode(NodeWarning warning) =>

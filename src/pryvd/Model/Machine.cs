@@ -4,7 +4,7 @@ namespace Pryvd.Model;
 /// <param name="Name">The node name under which the machine joins.</param>
 /// <param name="Address">For display only. Empty if unknown.</param>
 /// <param name="Tags">
-/// Tags from the discovery source. They are assigned to the node when the machine is registered for the cluster (commissioned).
+/// Tags from the discovery source. The node gets them when the machine is approved to join the cluster.
 /// </param>
 /// <param name="MissingMs">When the machine disappeared from the list, in Unix milliseconds, or 0 while it is listed.</param>
 public sealed record Machine(string Name, string Address, TagSet Tags, long MissingMs = 0)

@@ -22,14 +22,14 @@ public sealed record Node
     /// <summary>The node's Raft member id. Not set for a node that is outside the Raft group (an observer).</summary>
     public required MemberId Member { get; init; }
 
-    /// <summary>The Raft member id as stored text. Empty for a node that is outside the Raft group (an observer).</summary>
+    /// <summary>The Raft member id as text. Empty for a node outside the Raft group.</summary>
     public string MemberText => Member.IsNone ? "" : Member.ToString();
 
     public required NodeState State { get; init; }
 
     /// <summary>
-    /// The state that the node had before it became unreachable or dead, otherwise null. It determines the node's state after
-    /// recovery.
+    /// For an unreachable or dead node, the state that it had before. This decides which state the node gets when it comes back.
+    /// Null for other nodes.
     /// </summary>
     public NodeState? PreviousState { get; init; }
 
@@ -61,7 +61,7 @@ public sealed record Node
 
     public required string Version { get; init; }
 
-    /// <summary>The highest version of the Raft command set that the node's pryvd build supports.</summary>
+    /// <summary>The highest cluster version that the node's pryvd build supports.</summary>
     public required uint CommandVersion { get; init; }
 
     public required Certificate Certificate { get; init; }
@@ -130,11 +130,11 @@ public sealed record Node
 
 /// <summary>Records that a node's disk was restored from an older image.</summary>
 /// <param name="Ms">
-/// Cluster time at which the instance data in the disk image was last in use. The node saves this time at every standby sync. A
-/// standby copy with an earlier snapshot time is therefore older than the image.
+/// The cluster time at which the data in the disk image was last in use. The node saves this time at every standby sync, so a
+/// standby copy with an earlier time is older than the image.
 /// </param>
-/// <param name="SinceMs">Cluster time at which the node came back with the restored disk.</param>
-/// <param name="Since">Log index at which the node came back with the restored disk.</param>
+/// <param name="SinceMs">Cluster time at which the node came back after its disk was restored from an old image.</param>
+/// <param name="Since">Log index at which the node came back after its disk was restored from an old image.</param>
 public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
 {
     /// <summary>Maximum difference between the cluster time on two nodes.</summary>

@@ -10,7 +10,8 @@ public static class NodeActions
     public const string Drain = "drain";
 
     /// <summary>
-    /// Cordons the node without reassigning its instances. The node can then be switched off without being declared unreachable.
+    /// Stops new instances from being placed on the node, and leaves its current ones assigned. The node can then be switched off
+    /// without being declared unreachable.
     /// </summary>
     public const string Maintenance = "maintenance";
 

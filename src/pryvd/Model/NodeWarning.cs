@@ -26,8 +26,8 @@ public enum NodeWarningKind
     RebootRequired,
 
     /// <summary>
-    /// The guard process, which supervises the instances, was not restarted after an upgrade. <c>Subject</c> contains the release
-    /// that it still runs.
+    /// The process that supervises the instances was not restarted after an upgrade. <c>Subject</c> is the release that it still
+    /// runs.
     /// </summary>
     GuardOutdated,
 
@@ -73,8 +73,8 @@ public enum NodeWarningKind
     FrequentCrashes,
 
     /// <summary>
-    /// This node may still store the latest writes of an instance that now runs on another node. <c>Subject</c> contains the data
-    /// folder's path relative to the <c>homes</c> folder.
+    /// This node may hold the latest writes of an instance that now runs elsewhere. <c>Subject</c> is the path of that data below
+    /// the <c>homes</c> folder.
     /// </summary>
     DataLeftBehind,
 
@@ -95,9 +95,7 @@ public enum NodeWarningKind
 
     TagPluginFailed,
 
-    /// <summary>
-    /// The node could not save a snapshot of a standby copy for later restores. <c>Subject</c> contains the instance id.
-    /// </summary>
+    /// <summary>The node could not save a snapshot of an instance's standby copy. <c>Subject</c> is the instance id.</summary>
     HistoryFailed,
 
     /// <summary>

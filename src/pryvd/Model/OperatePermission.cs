@@ -1,9 +1,9 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Decides whether clients on a node may change the cluster and read its secrets. Only a node outside the Raft group (an
-/// observer) can be restricted, by assigning it the tag <c>operate=no</c> in the cluster. Other nodes cannot be restricted,
-/// because they may become voters, and voters store all of the cluster's keys.
+/// Decides whether clients on a node may change the cluster and read its secrets. The tag <c>operate=no</c>, set in the cluster,
+/// forbids both. It is allowed only on nodes outside the Raft group. Any Raft member may become a voter, and voters store all of
+/// the cluster's keys.
 /// </summary>
 public static class OperatePermission
 {

@@ -36,9 +36,7 @@ public readonly record struct RequestId(string Digits, LogIndex CreatedAt) : ICo
         return id.IsValid;
     }
 
-    /// <summary>
-    /// Orders request ids by the log index at which they were created, then by ordinal comparison of their digits.
-    /// </summary>
+    /// <summary>Orders request ids by creation log index, then by their digits.</summary>
     public int CompareTo(RequestId other)
     {
         var byIndex = CreatedAt.CompareTo(other.CreatedAt);

@@ -73,7 +73,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// </summary>
     public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
 
-    /// <summary>Size and age limits for the logs stored on a log collector (a node with the 'logs' role).</summary>
+    /// <summary>Size and age limits for the logs on a node with the 'logs' role.</summary>
     public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000)
     {
         Since = LogSettings.Since,
@@ -105,8 +105,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     };
 
     /// <summary>
-    /// How long a standby node keeps snapshots of earlier standby syncs. Snapshots are kept only on file systems on which copies
-    /// can share disk blocks. 0 keeps none.
+    /// How long a node keeps older snapshots of a standby copy; 0 keeps none. Works only on file systems that let copies share
+    /// disk blocks.
     /// </summary>
     public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168) { Since = 5 };
 
@@ -144,13 +144,13 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>True if the value is a duration written with a unit, such as 5m. It is represented in milliseconds.</summary>
     private bool IsTime { get; init; }
 
-    /// <summary>Describes a default that is not a fixed number.</summary>
+    /// <summary>The text shown for a default that is not a fixed number.</summary>
     private string? DefaultText { get; init; }
 
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
     /// <param name="clusterVersion">
-    /// The cluster's current version. The error message mentions only settings that exist in this version, because the message is
-    /// replicated and older nodes must know every setting that it names.
+    /// The cluster's current version. The error message names only settings that exist in this version, because the message is
+    /// replicated to older nodes too.
     /// </param>
     public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
     {

@@ -121,9 +121,9 @@ public sealed record Settings
     }
 
     /// <summary>
-    /// Returns the default heartbeat interval. To reduce the load on idle nodes, this is the longest interval that the election
-    /// timeout allows. The result is never below the setting's fixed default, because older pryvd versions validate settings
-    /// against that default and all versions must accept the same settings.
+    /// Returns the default heartbeat interval: as long as the election timeout allows, to reduce the load on idle nodes. The
+    /// result is never shorter than the fixed default. Older pryvd versions validate settings against that default, and all
+    /// versions must accept the same settings.
     /// </summary>
     private static long DefaultHeartbeatMs(int electionMs) =>
         Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);

@@ -40,8 +40,8 @@ public sealed record Token
     public bool IsUsed => Uses >= Count;
 
     /// <summary>
-    /// Detects a retried join with a multi-use token. Returns the node that was already admitted, or null if this is not a retry.
-    /// A multi-use token does not record node keys, so the request's key is compared with the key in the node's record.
+    /// If this is a retried join with a multi-use token, returns the node that was already admitted, otherwise null. Such a token
+    /// does not record who used it, so the request's key is compared with the node's key.
     /// </summary>
     public Node? FindRetryingNode(NodeTable nodes, string name, ReadOnlySpan<byte> keyHash) =>
         Count > 1 && nodes.FindActive(name) is { } node && node.Certificate.KeyHash.Span.SequenceEqual(keyHash) ? node : null;

@@ -8,7 +8,7 @@ namespace Pryvd.Model;
 /// </summary>
 public static class VarResolution
 {
-    /// <summary>Resolves all keys.</summary>
+    /// <summary>Returns the effective value of every variable.</summary>
     /// <param name="action">Variables passed with a single action, or empty for a plain lookup.</param>
     public static IReadOnlyList<ResolvedVar> Resolve(
         VarTable vars,

@@ -38,8 +38,7 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
     }
 
     /// <summary>
-    /// The prefix of the scope's text form, such as <c>node/</c>. The cluster scope has no name, so its prefix is the entire
-    /// text.
+    /// The start of the scope's text form, such as <c>node/</c>. For the cluster scope, this is the whole text.
     /// </summary>
     public string Prefix =>
         Kind switch

@@ -4,10 +4,9 @@ using Pryvd.Model.Networking;
 namespace Pryvd.Network;
 
 /// <summary>
-/// A connection tracked by the kernel: the client, the address that the client connected to, and the target that the connection
-/// is forwarded to.
+/// A connection that the kernel tracks: the client, the address it connected to, and where the connection is forwarded.
 /// </summary>
-/// <param name="IsAnswered">False until the server has sent its first packet.</param>
+/// <param name="IsAnswered">False until the server has sent its first packet on this connection.</param>
 public sealed record Flow(Target Client, Service Service, Target Target, bool IsAnswered)
 {
     /// <summary>Whether both ends have closed the connection. The kernel tracks it for two more minutes.</summary>
@@ -25,9 +24,9 @@ public sealed record Flow(Target Client, Service Service, Target Target, bool Is
         return
             words is [("tcp" or "udp") and var protocol, ..]
             && TargetOf(fields["src"].FirstOrDefault(), fields["sport"].FirstOrDefault()) is { } client
-            && TargetOf(fields["dst"].FirstOrDefault(), fields["dport"].FirstOrDefault()) is { } asked
+            && TargetOf(fields["dst"].FirstOrDefault(), fields["dport"].FirstOrDefault()) is { } requested
             && TargetOf(fields["src"].ElementAtOrDefault(1), fields["sport"].ElementAtOrDefault(1)) is { } target
-            ? new Flow(client, new Service(asked.Address, protocol, asked.Port), target, !words.Contains("[UNREPLIED]"))
+            ? new Flow(client, new Service(requested.Address, protocol, requested.Port), target, !words.Contains("[UNREPLIED]"))
             {
                 IsClosed = words.Contains("TIME_WAIT"),
             }

@@ -14,8 +14,8 @@ public static class HostsText
     /// Returns the hosts file text with pryvd's entries set to exactly these names. Other lines are left unchanged.
     /// </summary>
     /// <param name="owner">
-    /// The private network if this is a container's hosts file, otherwise null. It is used to recognize the entries that the
-    /// container engine wrote for this network, because they lack the comment that marks pryvd's entries.
+    /// For a container's hosts file, the private network; otherwise null. Lines that the container engine wrote lack pryvd's
+    /// marker comment, so the network is used to recognize them.
     /// </param>
     public static string Update(string text, IEnumerable<NetworkName> names, PrivateNetwork? owner = null)
     {
@@ -72,7 +72,8 @@ public static class HostsText
     }
 
     /// <summary>
-    /// Returns "ADDRESS NAME" for a line that pryvd manages, an empty string for a blanked line, and null for any other line.
+    /// Parses a line of a hosts file. Returns "ADDRESS NAME" if pryvd manages the line, an empty string if the line was blanked
+    /// out, and otherwise null.
     /// </summary>
     private static string? EntryOf(string line, PrivateNetwork? owner)
     {

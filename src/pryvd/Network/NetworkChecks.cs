@@ -63,7 +63,7 @@ public static class NetworkChecks
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Returns the running instances that would be restarted by a change of instance addresses.</summary>
+    /// <summary>Returns the running instances that must restart if the IP addresses of instances change.</summary>
     public static IEnumerable<InstanceId> Restarts(ClusterState state) =>
         from component in state.Running.Components.Values
         let restartsAll = NetworkCommands.ReadsAddress(state, component) || component.Spec.ProcessSpecs.Any(RendersAddress)
@@ -72,7 +72,7 @@ public static class NetworkChecks
         where assignment.Wanted && (restartsAll || refollows)
         select assignment.Instance;
 
-    /// <summary>Whether a route overlaps the range.</summary>
+    /// <summary>Whether the destination of a network route overlaps the address range.</summary>
     /// <param name="route">A route in the form "DESTINATION INTERFACE". The destination may include a prefix length.</param>
     public static bool Overlaps(string range, string route)
     {

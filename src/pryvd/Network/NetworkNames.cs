@@ -32,8 +32,7 @@ public static class NetworkNames
     }
 
     /// <summary>
-    /// Returns the short host names that a container can resolve. These are the names of programs in other components that share
-    /// a network with the container.
+    /// Returns the short host names by which a container reaches other components' programs on a shared network.
     /// </summary>
     /// <param name="part">The name of the service (part) that the container runs, or an empty string.</param>
     public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)
@@ -43,8 +42,8 @@ public static class NetworkNames
             return [];
         }
 
-        // A container that is not one of the component's services (parts), such as the container of the 'release' hook, joins the
-        // networks of all parts.
+        // A container that is not one of the component's services, such as the one for the 'release' hook, joins the networks of
+        // all services.
         var found = own.PartProcesses.FirstOrDefault(item => item.Name == StandIns.OwnerOf(part)).Part;
         var processes = found is null ? own.ProcessSpecs : [found];
         var networks = processes.SelectMany(process => NetworksOf(own, process)).ToHashSet(StringComparer.Ordinal);

@@ -8,7 +8,7 @@ namespace Pryvd.Network;
 /// <param name="Address">The node's own address in the network.</param>
 /// <param name="Peers">The other nodes, by public key.</param>
 /// <param name="Services">The targets to which each stable service address is forwarded.</param>
-/// <param name="Elements">The elements of all other sets and maps in the node's nftables table.</param>
+/// <param name="Elements">The contents of the node's nftables sets and maps, apart from those for service addresses.</param>
 public sealed record NetworkPlan(
     PrivateNetwork Network,
     Ipv4 Address,
@@ -17,7 +17,10 @@ public sealed record NetworkPlan(
     IReadOnlySet<TableElement> Elements
 )
 {
-    /// <summary>The private addresses of this node's containers. They are routed to the mirror.</summary>
+    /// <summary>
+    /// The private addresses of this node's containers. They are routed through the veth pair that a node uses to reach its own
+    /// instances.
+    /// </summary>
     public IEnumerable<string> OwnContainers =>
         Elements.Where(element => element.Set == Ruleset.Deliveries).Select(element => element.Key);
 
@@ -55,7 +58,7 @@ public readonly record struct Service(Ipv4 Address, string Protocol, int Port)
 }
 
 /// <summary>An address and port to which connections are forwarded.</summary>
-/// <param name="Port">0 leaves the destination port unchanged.</param>
+/// <param name="Port">The target port, or 0 to keep the original destination port.</param>
 public readonly record struct Target(Ipv4 Address, int Port);
 
 /// <summary>The forwarding targets of one service address.</summary>
@@ -68,11 +71,11 @@ public sealed record Targets(Target[] Active, Target[] Allowed)
 }
 
 /// <summary>An element of a set or a map, in the syntax of nftables.</summary>
-/// <param name="Value">Empty for a set.</param>
+/// <param name="Value">The value of a map element; empty for a set element.</param>
 public readonly record struct TableElement(string Set, string Key, string Value = "");
 
 /// <summary>The node-local inputs for computing the network configuration.</summary>
-/// <param name="Bind">The address on which instances listen, or null if it is not an IPv4 address.</param>
+/// <param name="Bind">The IPv4 address on which instances listen, or null if they listen on another kind of address.</param>
 public sealed record LocalNetwork(NodeId Node, Ipv4? Bind)
 {
     /// <summary>The IP address of each running container within its instance's network.</summary>

@@ -132,12 +132,12 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Registers the stable address of one service (part) of a component. The part receives connections even if its instance is
-    /// unhealthy. The cluster tracks health only per instance, so another part may be the cause.
+    /// Registers the stable IP address of one service of a component. The service gets connections even if its instance is
+    /// unhealthy, because another service of the instance may be the unhealthy one.
     /// </summary>
     /// <returns>
-    /// The name of the service (part) whose container owns the address, and the possible forwarding targets. The targets apply
-    /// either to all ports or to each declared port.
+    /// The service whose container has the address, and the candidate targets for forwarding: either one set for all ports, or
+    /// one per declared port.
     /// </returns>
     private (string Container, Candidates? AllPorts, List<(string, Candidates)> Declared) DeclarePart(
         ComponentSpec spec,
@@ -155,7 +155,7 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Registers the service ports of one stable address. Returns the name and the candidate targets of each port.
+    /// Registers the ports of one stable IP address. Returns each port's name and the instances that could serve it.
     /// </summary>
     private List<(string Port, Candidates Candidates)> Declare(string key, List<(PortSpec, int)> ports, Readiness worst)
     {
@@ -200,8 +200,8 @@ public sealed class NetworkPlanner
                 continue;
             }
 
-            // During a start-first update, two processes run. New connections go to the process that is currently serving, and
-            // the other keeps its existing connections.
+            // Two processes run during this kind of update. New connections go to the one that is currently serving, and the
+            // other keeps its open connections.
             var served = _state.Running.ServedPort(assignment, port);
             var isServed = served is not null && readiness == Readiness.Unhealthy;
             candidates.Add(new Target(address, served ?? number), isServed ? Readiness.Healthy : readiness);
@@ -210,8 +210,7 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Adds routes for the addresses of an instance's containers. Returns the address at which this node reaches each of the
-    /// instance's services (parts).
+    /// Adds routes to an instance's containers. Returns, for each container, the address at which this node reaches it.
     /// </summary>
     private Dictionary<string, Ipv4> AddContainers(Assignment assignment)
     {
@@ -285,8 +284,8 @@ public sealed class NetworkPlanner
     }
 
     /// <summary>
-    /// Forwards the ports that the container engine publishes. This takes effect only if the engine's own rules are missing,
-    /// because podman does not restore them after a flush.
+    /// Adds forwarding rules for the ports that containers publish. They are a fallback for the container engine's own rules,
+    /// which podman does not restore after the firewall is flushed.
     /// </summary>
     private void AddPublishedPorts()
     {
@@ -314,7 +313,7 @@ public sealed class NetworkPlanner
             .Select(name => string.Create(CultureInfo.InvariantCulture, $"{name} . {item.Number}"));
 
     /// <summary>
-    /// Collects the instances that can serve one service address. New connections go to the instances with the best readiness.
+    /// Collects the instances that can serve one service address. New connections go only to the healthiest of them.
     /// </summary>
     private sealed class Candidates(Readiness worst)
     {

@@ -22,8 +22,8 @@ public static class Ruleset
     public const string MirrorB = "pryvd2";
 
     /// <summary>
-    /// The discard port. Nodes connect to it to probe the WireGuard tunnel; a refused connection counts as a response.
-    /// The table drops a datagram that a node sends to this port of its own address, which shows that the table is loaded.
+    /// The discard port, used for two probes. Nodes connect to it to test the WireGuard tunnel; a refused connection counts as a
+    /// response. A node also sends a datagram to its own port: if the datagram is dropped, the nftables rules are loaded.
     /// </summary>
     public const int ProbePort = 9;
 
@@ -46,7 +46,7 @@ public static class Ruleset
     /// <summary>Deletes the table. Declaring it first avoids an error if it does not exist.</summary>
     public const string Removal = $"table {Table}\ndelete table {Table}\n";
 
-    /// <summary>Returns a script that replaces the whole table in one transaction.</summary>
+    /// <summary>Returns an nftables script that replaces all of pryvd's rules in one transaction.</summary>
     public static string Full(NetworkPlan plan)
     {
         var script = new StringBuilder(Removal).Append(Rules(plan));
@@ -85,8 +85,8 @@ public static class Ruleset
                 : ("port", Text($"{service.Address} . {service.Protocol} . {service.Port}"));
         var active = targets.Active;
 
-        // Each node fills its load-balancing slots starting at a different target. This way all targets get traffic even if there
-        // are more targets than slots.
+        // The load balancer has a fixed number of slots, and there may be more targets than slots. Each node starts at a
+        // different target, so that all targets get traffic.
         var first = (int)(plan.Address.Value % int.MaxValue / 2);
         return active.Length switch
         {

@@ -8,9 +8,8 @@ public static class ServicePorts
     private const int Http = 80;
 
     /// <summary>
-    /// Returns each port with the number that it has at the component's stable address. Ports without a number in the component
-    /// file are omitted, with one exception: the first such port that a route uses gets number 80. If two ports have the same
-    /// number, the first wins.
+    /// Returns each port with its number at the component's stable address. Ports without a number in the component file are
+    /// omitted, except that the first one used by a route gets 80. If two ports have the same number, the first wins.
     /// </summary>
     /// <param name="part">
     /// The name of the service (part) whose ports are returned, or null for all ports of the component.
@@ -26,7 +25,7 @@ public static class ServicePorts
     }
 
     /// <summary>
-    /// Whether all ports at the address of a service (part) are forwarded to its container, rather than only the declared ports.
+    /// Whether a service's container receives traffic on all ports of its address, instead of only the declared ports.
     /// </summary>
     public static bool HasAllPorts(ComponentSpec part) =>
         part is { Image: not null, Network: not (PartNetwork.Node or PartNetwork.None) };

@@ -25,7 +25,7 @@ internal sealed class AlertTracker
 
     /// <summary>Records the current alerts.</summary>
     /// <param name="notices">All current alerts. Alerts with the severity 'info' are ignored.</param>
-    /// <param name="now">Monotonic time.</param>
+    /// <param name="now">The current time on a monotonic clock.</param>
     public void Update(IEnumerable<Notice> notices, TimeSpan now)
     {
         var previous = _now;
@@ -64,8 +64,7 @@ internal sealed class AlertTracker
         notice.SinceMs > 0 ? notice.SinceMs : nowMs - (long)(_now - _all[notice.Key].First).TotalMilliseconds;
 
     /// <summary>
-    /// Returns true if the alert has resolved. A newly elected leader always returns false until it has been watching alerts for
-    /// the debounce time.
+    /// Returns true if the alert has resolved. A new leader returns false until it has watched the alerts for the debounce time.
     /// </summary>
     public bool IsResolved(string key) => !_all.ContainsKey(key) && _now - _startedAt >= Debounce;
 

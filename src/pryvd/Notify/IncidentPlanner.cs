@@ -6,14 +6,13 @@ using Pryvd.Model.Alerts;
 namespace Pryvd.Notify;
 
 /// <summary>
-/// Decides which alert changes the leader records as incidents. A record is written when an alert begins, becomes more severe, or
-/// ends.
+/// Decides when the leader writes an entry to the alert history: when an alert begins, becomes more severe, or ends.
 /// </summary>
 internal static class IncidentPlanner
 {
     /// <summary>
-    /// Maximum number of unresolved alerts that are recorded as incidents. Further alerts are still shown and sent, but not
-    /// recorded. The remaining capacity is reserved for data-loss incidents.
+    /// Maximum number of open incidents. Further alerts are shown and sent but not recorded, which leaves room for data-loss
+    /// incidents.
     /// </summary>
     private const int MaxOpen = Incident.MaxCount / 2;
 
@@ -99,8 +98,8 @@ internal static class IncidentPlanner
     }
 
     /// <summary>
-    /// Creates the incident for a period in which the cluster had no leader. Returns null if the period is too old or is already
-    /// recorded. The period's estimated times vary slightly between calls, so they are not compared exactly.
+    /// Creates the incident for a period without a leader. Returns null if the period is too old or already recorded. Times are
+    /// compared loosely, because they are estimates that vary between calls.
     /// </summary>
     private static Incident? ToIncident(ClusterState state, LeaderOutage outage, long nowMs)
     {
@@ -124,8 +123,8 @@ internal static class IncidentPlanner
     private static Notice OutageNotice(string text) => new(AlertCode.NoLeader, "cluster/leader", text);
 
     /// <summary>
-    /// Returns the incidents to delete. Acknowledged data-loss incidents are deleted last, because their records prevent the same
-    /// loss from being reported again.
+    /// Returns the closed incidents to delete. Data-loss incidents are deleted last, because their records prevent the same loss
+    /// from being reported again.
     /// </summary>
     private static IEnumerable<Incident> Expired(ClusterState state, long nowMs) =>
         state

@@ -7,7 +7,7 @@ namespace Pryvd.Notify;
 /// <param name="Cluster">Name of the cluster.</param>
 /// <param name="Firing">Alerts that are new since the last message.</param>
 /// <param name="Resolved">Alerts that have resolved since the last message.</param>
-/// <param name="StillFiring">Number of alerts from earlier messages that are still active.</param>
+/// <param name="StillFiring">Number of previously reported alerts that are still active.</param>
 internal sealed record Notification(
     string Cluster,
     IReadOnlyList<Notice> Firing,
@@ -144,8 +144,8 @@ internal sealed record Notification(
     {
         var lines = (
             alerts.Count <= MaxLinesPerSection
-                ? alerts.Select(alert => (Matter: alert, Count: 1))
-                : alerts.GroupBy(alert => alert.Topic).Select(same => (Matter: same.First(), Count: same.Count()))
+                ? alerts.Select(alert => (Alert: alert, Count: 1))
+                : alerts.GroupBy(alert => alert.Topic).Select(same => (Alert: same.First(), Count: same.Count()))
         )
             .Take(MaxLinesPerSection)
             .ToList();
@@ -156,7 +156,7 @@ internal sealed record Notification(
             [
                 title,
                 .. lines.Select(line =>
-                    $"- {(line.Count > 1 ? $"{line.Matter.Topic}, {line.Count} times: " : "")}{line.Matter.Text}"
+                    $"- {(line.Count > 1 ? $"{line.Alert.Topic}, {line.Count} times: " : "")}{line.Alert.Text}"
                 ),
                 .. omitted > 0 ? [$"- and {omitted} more"] : (string[])[],
                 "",

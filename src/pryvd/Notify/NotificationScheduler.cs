@@ -28,8 +28,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     private const long DelayResetMs = 60 * 60_000;
 
     /// <summary>
-    /// Alert changes that have not been sent yet are saved in the cluster state after this time. This is also the minimum
-    /// interval between such saves.
+    /// How long unsent alert changes wait before they are saved in the cluster state. Also the minimum time between two saves.
     /// </summary>
     public static readonly TimeSpan RecordInterval = TimeSpan.FromMinutes(1);
 
@@ -39,7 +38,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// <summary>Number of failed deliveries before an error is reported. A single failure may be transient.</summary>
     private const int FailuresBeforeError = 2;
 
-    /// <summary>For each unresolved alert, the version of the alert with the highest severity so far, by alert key.</summary>
+    /// <summary>The most severe form of each unresolved alert so far, by alert key.</summary>
     private readonly Dictionary<string, Notice> _worst = incidents
         .Reverse()
         .Where(incident => recorded.Open.ContainsKey(incident.Key))
@@ -55,8 +54,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     private Dictionary<string, long> _endedMs = [];
 
     /// <summary>
-    /// Periods without a leader that ended at or before this cluster time have already been reported to the receiver or are
-    /// queued.
+    /// The receiver has already been told, or is about to be told, about all leader outages that ended up to this cluster time.
     /// </summary>
     private long _outagesUntilMs = recorded.SentMs;
 
@@ -79,7 +77,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// <param name="wants">Returns true if an alert passes the receiver's filters.</param>
     /// <param name="isSilenced">Returns true if the alert with a key is silenced. Neither its start nor its resolution is sent
     /// until the silence ends.</param>
-    /// <param name="at">Monotonic time.</param>
+    /// <param name="at">The current time on a monotonic clock.</param>
     /// <param name="nowMs">Cluster time.</param>
     public Notification? Next(
         string cluster,
@@ -130,8 +128,8 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     }
 
     /// <summary>
-    /// Queues notifications about recorded periods in which the cluster had no leader. Only a leader sends notifications, so
-    /// these periods could not be reported while they lasted.
+    /// Queues notifications about past periods without a leader. They could not be sent at the time, because only a leader sends
+    /// notifications.
     /// </summary>
     public void AddLeaderOutages(IEnumerable<Incident> recordedIncidents, Func<Notice, bool> wants)
     {
@@ -142,8 +140,8 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
                 continue;
             }
 
-            // Only one leaderless period can be queued at a time. If an earlier one is still queued, this one waits until the
-            // earlier one has been sent.
+            // Only one "no leader" notification can be queued. If an earlier one is still queued, add this one after that has
+            // been sent.
             if (Current.Open.TryGetValue(outage.Key, out var waiting) && waiting.SinceMs != outage.SinceMs)
             {
                 return;

@@ -167,7 +167,6 @@ internal sealed class ForwardedCallHandler : ILinkHandler
         }
     }
 
-    /// <summary>The node that forwards calls over this connection.</summary>
     /// <param name="Node">The node's id.</param>
     /// <param name="Disconnected">Cancelled when the caller no longer waits for replies.</param>
     private sealed record Caller(string Node, string Name, CancellationToken Disconnected);

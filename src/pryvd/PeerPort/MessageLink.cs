@@ -61,7 +61,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
 
         async ValueTask<ReadOnlySequence<byte>> HandleRecordsAsync(ReadOnlySequence<byte> received)
         {
-            // Authenticate the peer. The connection is closed if the certificate is revoked or this node's cluster session ends.
+            // Authenticate the peer. The connection is closed later if the peer's certificate is revoked or this node stops
+            // taking part in the cluster.
             access.RequireNode(connection.Features);
             RequireSameSession(session);
             while (LinkRecords.TryRead(ref received, PeerProtocol.MaxMessageBytes, out var record))
@@ -105,8 +106,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Answers the query that a peer sends when it starts. If the peer is another process that uses this node's id, the peer is
-    /// reported as a clone of this machine. A peer in a later cluster epoch is not treated as a clone.
+    /// Answers the query that a peer sends when it starts. If the peer uses this node's id, it is reported as a clone of this
+    /// machine. The exception is a peer from after a cluster recovery (a later epoch).
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
@@ -139,9 +140,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         };
     }
 
-    /// <summary>
-    /// Returns the snapshot times of the standby copies that this node stores for the instances that run on the given node.
-    /// </summary>
+    /// <summary>For each instance on the given node, returns when this node's standby copy of its data was taken.</summary>
     private Dictionary<string, long> StandbysOf(NodeId home, ClusterSession session)
     {
         var (running, self) = (session.Store.Read().State.Running, new NodeId(session.NodeId));
@@ -205,8 +204,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// Rejects a sender that is not in the Raft configuration if it is a read-only node (tag operate=no). Other senders outside
-    /// the configuration are allowed, because they may be newly added members.
+    /// Rejects a read-only node (tag operate=no) that is not a Raft member. Other non-members are accepted, because they may have
+    /// just been added.
     /// </summary>
     private static void RequireTrusted(MemberSession session, string node)
     {

@@ -98,7 +98,7 @@ internal sealed class PeerAccess(NodeHost host)
 
     /// <param name="node">The calling node.</param>
     /// <param name="method">The method that the operator called.</param>
-    /// <param name="revealsSecrets">Whether the call returns secrets.</param>
+    /// <param name="revealsSecrets">Whether the reply to the call would contain secrets.</param>
     /// <exception cref="RpcException">Operators on that node may not make this call.</exception>
     public void RequireOperator(string node, string method, bool revealsSecrets)
     {

@@ -98,7 +98,8 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var node = access.RequireNode(context);
         var session = host.RequireSession();
 
-        // Accept a node from an older cluster epoch. The reply tells that node to discard its state and fetch it again.
+        // Accept a node that missed a cluster recovery and still has an older epoch. The reply tells it to discard its state and
+        // fetch it again.
         SessionCheck.Require(
             host,
             session,

@@ -10,9 +10,10 @@ namespace Pryvd.PeerPort;
 internal static class SessionCheck
 {
     /// <param name="host">
-    /// The local node, which stops taking part in the cluster if the peer shows that a later cluster epoch has started.
+    /// This node. It stops taking part in the cluster if the peer shows that the cluster has since been recovered under a newer
+    /// epoch.
     /// </param>
-    /// <param name="session">This node's session.</param>
+    /// <param name="session">This node's connection to its cluster.</param>
     /// <param name="node">The peer's id.</param>
     /// <param name="version">The peer's protocol version.</param>
     /// <param name="cluster">The id of the cluster that the peer claims to belong to.</param>
@@ -52,8 +53,8 @@ internal static class SessionCheck
 
         if (epoch > session.Epoch)
         {
-            // The peer reports a later cluster epoch, so this node should stop taking part in the cluster. Trust the report only
-            // if the peer is in this node's Raft configuration.
+            // The peer says that the cluster was recovered without this node, so this node should stop. Believe only a peer that
+            // is in this node's Raft configuration.
             if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
             {
                 _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));

@@ -169,7 +169,7 @@ internal sealed class ForwardLink : IDisposable
         _stop.Cancel();
         _deadlineTimer.Dispose();
 
-        // Fail the calls on another thread, because the current thread may hold a lock that the calls' continuations need.
+        // Fail the pending calls on another thread. Their continuations may need a lock that this thread holds.
         ThreadPool.UnsafeQueueUserWorkItem(
             static link => link.link.FailAll(link.failure),
             (link: this, failure),

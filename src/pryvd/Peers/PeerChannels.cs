@@ -55,7 +55,6 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     /// <summary>Opens a TLS connection to a peer for one of the non-gRPC protocols.</summary>
     /// <param name="node">The id of the node that must answer.</param>
     /// <param name="address">The address as host:port.</param>
-    /// <param name="protocol">The protocol to negotiate.</param>
     /// <exception cref="RpcException">The node is unreachable, a different node answered, or the session has ended.</exception>
     public async Task<OpenLink> LinkAsync(string node, string address, SslApplicationProtocol protocol, CancellationToken cancel)
     {

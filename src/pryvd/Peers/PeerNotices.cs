@@ -54,7 +54,7 @@ public sealed class PeerNotices
 
     public void Clear(string node) => _last.TryRemove(node, out _);
 
-    /// <param name="StartedAt">The start of the current series of failed attempts.</param>
+    /// <param name="StartedAt">When the connection attempts began to fail.</param>
     /// <param name="LastAttemptAt">The time of the last attempt.</param>
     /// <param name="Reported">The error that was last reported for this peer.</param>
     private sealed record Outage(PeerNotice Notice, long StartedAt, long LastAttemptAt, PeerNotice? Reported);

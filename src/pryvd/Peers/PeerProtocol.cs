@@ -28,13 +28,13 @@ public static class PeerProtocol
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// Creates the first record of a consensus connection. The record tells the peer to send replies to
+    /// Creates the opening message of a connection for Raft messages. It tells the peer to send replies to
     /// <paramref name="address"/>.
     /// </summary>
     public static LinkOpening OpeningOf(LogIdentity own, string address) =>
         new(QuestionOf(own)) { Member = own.Member.Value, Address = address };
 
-    /// <summary>Creates the first record of a connection that is used for a single query.</summary>
+    /// <summary>Creates the opening message of a connection that is used for a single query.</summary>
     public static LinkOpening QuestionOf(LogIdentity own) =>
         new()
         {
@@ -43,7 +43,7 @@ public static class PeerProtocol
             Epoch = own.Epoch.Value,
         };
 
-    /// <summary>Creates the first record of a connection that asks a peer whether this node may start.</summary>
+    /// <summary>Creates the opening message of a connection on which this node asks a peer whether it may start.</summary>
     /// <param name="own">The cluster, epoch and member id of the node's log.</param>
     /// <param name="run">The id of the current daemon process.</param>
     /// <param name="address">The address at which the node would be reachable.</param>

@@ -7,8 +7,8 @@ namespace Pryvd.Planning;
 /// <summary>Chooses port numbers for an instance on a node.</summary>
 internal static class AutoPorts
 {
-    /// <param name="existing">The port numbers that the instance already has on the node, which it keeps.</param>
-    /// <param name="after">Newly allocated port numbers are higher than this number.</param>
+    /// <param name="existing">The port numbers that the instance already has on the node. They are not changed.</param>
+    /// <param name="after">Only port numbers above this one are allocated.</param>
     /// <returns>The port numbers by name, or null if the port range is exhausted.</returns>
     public static SortedDictionary<string, int>? Allocate(
         NodeSlot slot,

@@ -1,6 +1,6 @@
 namespace Pryvd.Planning;
 
-/// <summary>The action that a plan takes for an instance. Each instance gets exactly one of these actions.</summary>
+/// <summary>The action that the planner chooses for an instance. Each instance gets exactly one.</summary>
 public enum Bucket
 {
     /// <summary>The instance is in its desired state.</summary>
@@ -16,8 +16,7 @@ public enum Bucket
     Stop,
 
     /// <summary>
-    /// The instance is reassigned to another node. Its current node is dead or removed, and the instance has no data on that
-    /// node.
+    /// The instance is assigned to another node. Its current node is dead or was removed, and stores no data for the instance.
     /// </summary>
     ReplaceFromDead,
 
@@ -35,7 +34,7 @@ public enum Bucket
     /// <summary>The instance is stopped and should run again.</summary>
     Start,
 
-    /// <summary>The instance runs an older version of its component's specification and must be updated.</summary>
+    /// <summary>The instance runs an older version and must be updated.</summary>
     Update,
 
     /// <summary>The instance must wait, because its data is on a node that is unavailable or draining.</summary>

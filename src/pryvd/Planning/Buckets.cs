@@ -7,8 +7,8 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Classifies every existing or desired instance by the action that it needs (its bucket). Instances are classified
-/// independently, so the order does not matter.
+/// Decides which kind of action each existing or desired instance needs. Instances are handled independently, so the order does
+/// not matter.
 /// </summary>
 internal static class Buckets
 {
@@ -62,8 +62,8 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Classifies an instance as waiting because a job has locked it. The planner does not interrupt the job. If the instance
-    /// needs another action, the job detects this itself and ends, which releases the lock.
+    /// Marks an instance as waiting because a job has locked it. The planner never interrupts a job. If something else must be
+    /// done with the instance, the job notices this and ends, which releases the lock.
     /// </summary>
     private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) =>
         item with
@@ -263,8 +263,8 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// Returns a message that names an active node that still stores the instance's data, or an empty string if there is none. An
-    /// example is a machine that was removed and has rejoined.
+    /// Returns a message that names an active node that still has the instance's data, such as a machine that was removed and has
+    /// rejoined. Returns an empty string if there is no such node.
     /// </summary>
     private static string DescribeCopy(PlanInput input, InstanceId instance) =>
         input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true)
@@ -441,8 +441,7 @@ internal static class Buckets
             );
 
     /// <summary>
-    /// Classifies the instance as waiting while the primary may still be running. Returns null once the primary is certain to
-    /// have stopped.
+    /// Returns a "waiting" result while the old primary may still be running, and null once it has certainly stopped.
     /// </summary>
     public static ClassifiedInstance? WaitUntilFenced(PlanInput input, ClassifiedInstance primary, string reason)
     {

@@ -2,8 +2,8 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>An instance with its planned action (bucket) and the reason for that action.</summary>
-/// <param name="ByTime">Whether the instance's wait ends by itself after a certain time.</param>
+/// <summary>An instance, the action that the planner chose for it, and the reason.</summary>
+/// <param name="ByTime">True if the instance is only waiting for time to pass.</param>
 internal sealed record ClassifiedInstance(
     InstanceId Instance,
     Component Component,
@@ -19,7 +19,7 @@ internal sealed record ClassifiedInstance(
     /// <summary>Whether failover from this primary is delayed until the other replicas have reported their status.</summary>
     public bool IsAwaiting { get; init; }
 
-    /// <summary>Whether the instance still occupies its node after the plan is carried out.</summary>
+    /// <summary>Whether the instance is still on its node after the planned changes.</summary>
     public bool Stays =>
         Bucket
             is Bucket.Keep

@@ -6,13 +6,13 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Enforces the order of update steps for components with <c>rollback: data</c>. First the instance's standby copy is brought up
-/// to date and the instance stops. Then the node with the standby copy stores a snapshot of the data, and the new version starts.
-/// If the update is rolled back, <see cref="DataRollbackScheduler"/> restores that snapshot.
+/// Orders the update steps of components with <c>rollback: data</c>. First the instance's standby copy is brought up to date and
+/// the instance stops. Then the standby node takes a snapshot of the data, and the new version starts. If the update is rolled
+/// back, <see cref="DataRollbackScheduler"/> restores that snapshot.
 /// </summary>
 internal static class DataGates
 {
-    /// <summary>Records the snapshots that standby nodes have reported taking of instances' data before an update.</summary>
+    /// <summary>Records the snapshots that standby nodes have taken of instance data before an update.</summary>
     public static void RecordCopies(PlanBuilder builder)
     {
         foreach (var item in builder.Instances)
@@ -22,7 +22,8 @@ internal static class DataGates
                 continue;
             }
 
-            // Do not record the snapshot while a job has locked the instance, because the job may still replace the data.
+            // Do not record the snapshot while a job holds a lock on the instance, because that job may still replace the
+            // instance's data.
             var copy = builder.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.PreUpdate;
             if (
                 DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy)
@@ -101,8 +102,8 @@ internal static class DataGates
         const string reason = "the instance's data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
-            // Do not wait for a standby copy if only the new version needs one. In that case the standby is created from scratch
-            // after the instance stops.
+            // If the old version has no standby copy and only the new one needs it, do not wait for it. It is created after the
+            // instance has stopped.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of the instance yet";
@@ -125,9 +126,8 @@ internal static class DataGates
     }
 
     /// <summary>
-    /// Returns the update progress of an instance that was stopped so that its data can be snapshotted before the update. Returns
-    /// null for other instances. The stopped instance counts as unavailable, and the update fails if the snapshot is not taken
-    /// before the deadline.
+    /// Returns the update progress of an instance that is stopped for a data snapshot, or null for other instances. The instance
+    /// counts as unavailable, and the update fails if the snapshot misses the deadline.
     /// </summary>
     public static Trial? TrialOf(PlanInput input, ClassifiedInstance item)
     {

@@ -21,9 +21,7 @@ public enum DecisionAction
     /// <summary>Makes the replica the primary, and the previous primary a follower.</summary>
     Promote,
 
-    /// <summary>
-    /// Records that the replica has all of its primary's data, so the replica may be promoted if the primary fails.
-    /// </summary>
+    /// <summary>Marks the replica as having all of its primary's data, so that it can take over if the primary fails.</summary>
     InSync,
 
     /// <summary>
@@ -39,21 +37,21 @@ public enum DecisionAction
     /// <summary>Restarts the instance with different ports.</summary>
     Ports,
 
-    /// <summary>Assigns the instance's standby to another node, or removes it.</summary>
+    /// <summary>Moves the instance's standby copy to another node, or removes the copy.</summary>
     Standby,
 
-    /// <summary>Records that the instance's pre-update snapshot exists, so the new version may start.</summary>
+    /// <summary>Records that the instance's data has been snapshotted before an update, so the new version may start.</summary>
     CopyKept,
 
     /// <summary>
-    /// Records that an instance's standby copy on a new node is complete, so the copy on the previous node is no longer needed.
+    /// Records that the standby copy on the new node is complete, so the copy on the old node is no longer needed.
     /// </summary>
     StandbyReady,
 }
 
 /// <summary>
-/// One planned change to one instance, ready to be applied. The decision includes the versions of the cluster records that the
-/// planner read when making it.
+/// One planned change to one instance. It carries the versions of the records that it is based on, so that an outdated decision
+/// can be rejected.
 /// </summary>
 public sealed record Decision
 {
@@ -64,12 +62,12 @@ public sealed record Decision
     public required Bucket Bucket { get; init; }
 
     /// <summary>
-    /// The node that the decision is about. For an action that places an instance or its standby copy, this is the chosen node,
-    /// or empty if the standby is removed. For other actions, this is the instance's current node.
+    /// When an instance or its standby copy is being placed: the chosen node. When a standby copy is being removed: empty.
+    /// Otherwise: the instance's current node.
     /// </summary>
     public required NodeId Node { get; init; }
 
-    /// <summary>The port numbers by name, for the actions Place, Update and Ports.</summary>
+    /// <summary>The instance's port numbers by name. Set for the actions Place, Update and Ports.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = NoPorts;
 
     public required string Reason { get; init; }
@@ -79,13 +77,13 @@ public sealed record Decision
 
     public required long ComponentVersion { get; init; }
 
-    /// <summary>The log index of the assignment's last change, or zero if the instance had no assignment.</summary>
+    /// <summary>The log index at which the instance's assignment last changed, or zero if it had no assignment.</summary>
     public required LogIndex AssignmentChanged { get; init; }
 
-    /// <summary>The version of the node's record, for the actions Place and Standby.</summary>
+    /// <summary>The Raft log index at which the node's record last changed. Used by the actions Place and Standby.</summary>
     public LogIndex NodeChanged { get; init; } = LogIndex.Zero;
 
-    /// <summary>The time of the pre-update snapshot, for the CopyKept action.</summary>
+    /// <summary>When the data snapshot before the update was taken. Used only by the CopyKept action.</summary>
     public long CopySnapshotTimeMs { get; init; }
 
     /// <summary>

@@ -67,7 +67,7 @@ public static class Destinations
                 + "'stays_in'; --may-leave overrides this restriction";
 
     /// <summary>
-    /// Returns the planner input for a failover, in which the standby node is treated as ready even if it is cordoned or
+    /// Returns the planner input for a failover. The node with the standby copy counts as ready, even if it is cordoned or
     /// draining.
     /// </summary>
     private static PlanInput OpenForFailover(PlanInput input, Assignment assignment, NodeId? requested)

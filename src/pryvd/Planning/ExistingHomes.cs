@@ -18,10 +18,10 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 
     private readonly string? _unreportedNode = pool.All.FirstOrDefault(slot => IsAwaited(input, slot.Node))?.Node.Name;
 
-    /// <summary>The result of locating an instance's existing data.</summary>
+    /// <summary>Where an instance's existing data was found, or why the instance must wait.</summary>
     /// <param name="Home">The node that stores the data and can accept the instance.</param>
     /// <param name="WaitReason">The reason why the instance must wait, if no node with its data can accept it.</param>
-    /// <param name="NeedsOperator">Whether an operator must act to end the wait.</param>
+    /// <param name="NeedsOperator">Whether the instance stays unplaced until an operator acts.</param>
     public readonly record struct Placement(NodeSlot? Home, string? WaitReason, bool NeedsOperator = false)
     {
         /// <summary>
@@ -31,15 +31,15 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         public bool IsWithoutData { get; init; }
     }
 
-    /// <returns>The default value if no node has data of the instance.</returns>
+    /// <returns>An empty placement if no node has the instance's data.</returns>
     public Placement Locate(InstanceId instance, ComponentSpec spec)
     {
         var orphaned = input.Running.OrphanedHomes.GetValueOrDefault(instance);
         var homes = _all[instance].Union(Remembered(instance)).ToList();
         if (orphaned is { Job: > 0 })
         {
-            // If several nodes have a data folder for the instance, prefer the node to which a job last moved the data. The
-            // folders on other nodes are older, unless an operator moved the data there manually.
+            // If several nodes have data for the instance, prefer the node that it was last moved to. The other copies are older,
+            // unless an operator moved the data by hand.
             var isAtHome = homes.Exists(slot => slot.Node.Id == orphaned.Node);
             homes.RemoveAll(slot => slot.Node.Id != orphaned.Node && (isAtHome || slot.Node.IsUnresponsive));
         }
@@ -80,9 +80,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     }
 
     /// <summary>
-    /// Chooses a node for an instance that has lost its data folder but may still have a standby copy or a replica. The node with
-    /// the standby copy is never chosen, because failover works only if the instance is first assigned to a different node. A
-    /// former primary must return to its previous node to remain the primary.
+    /// Chooses a node for an instance that lost its data but may have a standby copy or a replica. Never chooses the node with
+    /// the standby copy, because a failover must start from another node. A former primary stays primary only if it returns to
+    /// its previous node.
     /// </summary>
     private Placement? WithoutHome(OrphanedHome orphaned, ComponentSpec spec)
     {
@@ -136,8 +136,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             : [];
 
     /// <summary>
-    /// Whether placement must wait until this node has reported its data folders to a newly elected leader. Unreachable nodes are
-    /// skipped, because waiting for them would block all new instances.
+    /// Whether placing instances must wait for this node to tell a newly elected leader which data folders it has. Unreachable
+    /// nodes are skipped, or they would block all new instances.
     /// </summary>
     private static bool IsAwaited(PlanInput input, Node node) =>
         input.View.Find(node.Id) is not { Homes.IsKnown: true }

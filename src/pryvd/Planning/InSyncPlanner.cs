@@ -6,9 +6,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Tracks which followers are in sync with their primary. An offline follower is marked out of sync, but only after the other
-/// in-sync followers have caught up with the primary. The follower is marked in sync again when it has caught up. Only these
-/// transitions are written to the Raft log, not the component's individual writes.
+/// Tracks which followers are in sync with their primary. An offline follower is marked out of sync once the other in-sync
+/// followers have caught up. It is marked in sync again when it has caught up itself. Only these changes go into the Raft log,
+/// not the component's own writes.
 /// </summary>
 internal static class InSyncPlanner
 {
@@ -116,8 +116,7 @@ internal static class InSyncPlanner
         && Health.FailureDetector.LivenessOf(copy.Node, input.View, input.Timing, input.Now) == Liveness.Alive;
 
     /// <summary>
-    /// Returns why the replica is offline and the log index that recorded the outage. Returns null if the outage is not in the
-    /// log yet.
+    /// Returns why the replica is offline and the log index at which this was recorded, or null if it is not recorded yet.
     /// </summary>
     private static (string Why, LogIndex Since)? FindOutage(PlanInput input, Assignment copy)
     {

@@ -27,7 +27,7 @@ internal static class InstanceRebalancer
                 .ThenBy(node => node.Name, StringComparer.Ordinal),
         ];
 
-    /// <param name="node">A node returned by <see cref="OverloadedNodes"/>.</param>
+    /// <param name="node">An overloaded node, as returned by <see cref="OverloadedNodes"/>.</param>
     public static InstanceMove ChooseMove(PlanInput input, Node node)
     {
         var (good, reason) = (
@@ -92,8 +92,7 @@ internal static class InstanceRebalancer
         && input.Running.IsServing(assignment);
 
     /// <summary>
-    /// Returns the planner input in which all nodes that are short of resources are cordoned, so that they are not chosen as
-    /// destinations.
+    /// Returns a copy of the planner's input in which overloaded nodes are cordoned, so that nothing is moved to them.
     /// </summary>
     private static PlanInput WithOnlyGoodNodes(PlanInput input) =>
         input with

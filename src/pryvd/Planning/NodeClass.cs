@@ -14,14 +14,14 @@ internal sealed class NodeClass
 
     /// <param name="example">Any node of this group.</param>
     /// <param name="classes">
-    /// The set of all node groups, sorted by the free capacity of each group's best node. This group updates its own position in
-    /// the set.
+    /// All node groups, sorted by the free capacity of each group's emptiest node. This group keeps its own position in the set
+    /// up to date.
     /// </param>
     public NodeClass(NodeSlot example, SortedSet<NodeClass> classes) => (_example, First, _classes) = (example, example, classes);
 
     public IEnumerable<NodeSlot> Slots => _slots;
 
-    /// <summary>The node with the most free capacity.</summary>
+    /// <summary>The node in this group that has the most free capacity.</summary>
     public NodeSlot First { get; private set; }
 
     public void Add(NodeSlot slot)

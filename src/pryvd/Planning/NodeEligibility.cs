@@ -3,7 +3,6 @@ using Pryvd.Model;
 
 namespace Pryvd.Planning;
 
-/// <summary>Determines why a node cannot accept new instances.</summary>
 internal static class NodeEligibility
 {
     /// <summary>

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// All nodes and their remaining capacity. Usable nodes that are equivalent for placement form a group (node class), sorted by
-/// free capacity. A search therefore needs to examine only the first node of each group.
+/// All nodes and their free capacity. Interchangeable nodes are grouped and sorted by free capacity, so a search checks only the
+/// first node of each group.
 /// </summary>
 internal sealed class NodePool
 {
@@ -84,7 +84,8 @@ internal sealed class NodePool
                 or InstanceState.Starting;
 
     /// <summary>
-    /// Returns the tag keys that components use for placement. Only these tags decide whether two nodes are equivalent.
+    /// Returns the tag keys that components use for placement. Two nodes count as equivalent for placement based on these tags
+    /// only; other tags are ignored.
     /// </summary>
     private static SortedSet<string> KeysOf(IEnumerable<Component> components)
     {

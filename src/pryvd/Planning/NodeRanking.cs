@@ -14,6 +14,7 @@ internal static class NodeRanking
 /// <summary>A node on which an instance could be placed.</summary>
 /// <param name="OnNode">Number of the component's instances on the node.</param>
 /// <param name="InDomains">
-/// Number of the component's instances in each of the node's failure domains, from the largest domain to the smallest.
+/// How many of the component's instances share each failure domain (such as datacenter or rack) with this node. Largest domain
+/// first.
 /// </param>
 internal sealed record Candidate(NodeSlot Slot, int OnNode, IReadOnlyList<int> InDomains);

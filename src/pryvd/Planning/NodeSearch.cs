@@ -39,8 +39,8 @@ internal sealed class NodeSearch
             }
         }
 
-        // This component may run extra replicas of one service (part) of another component. Count the other component's instances
-        // too, because they run the same service.
+        // This component may have been generated to run extra copies of another component's service. Count that other component's
+        // instances too, because they run the same service.
         foreach (var assignment in input.Running.Assignments.ForComponent(component.Spec.Owner))
         {
             if (pool.Find(assignment.Node) is { } slot)
@@ -111,8 +111,8 @@ internal sealed class NodeSearch
     }
 
     /// <summary>
-    /// Searches only the node groups with the most free capacity, which is faster than scanning all failure domains. Returns the
-    /// best node in those groups that gives an optimal spread of the instances, or null if there is none.
+    /// A fast path that searches only the groups of nodes with the most free capacity. Returns the best node among them that
+    /// spreads the instances optimally, or null if there is none.
     /// </summary>
     private Candidate? FastPathBest(InstanceId instance, int? parallel)
     {
@@ -140,8 +140,8 @@ internal sealed class NodeSearch
     }
 
     /// <summary>
-    /// Whether this group of nodes could contain a better node than the best one found so far. The individual nodes are not
-    /// checked.
+    /// Whether this group of nodes could contain a better node than the best one found so far. This is a quick test that does not
+    /// look at each node.
     /// </summary>
     private bool MayWin(Site site, Candidate? best) =>
         best is not { OnNode: 0 }

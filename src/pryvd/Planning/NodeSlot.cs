@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>A node and its remaining capacity while a plan is being built.</summary>
+/// <summary>Tracks a node's remaining capacity while the planner places instances.</summary>
 internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? ineligibility)
 {
     private const int FullShare = 1_000;
@@ -37,7 +37,9 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <summary>All nodes on the same machine, including this one. Empty if the machine has only this node.</summary>
     public IReadOnlyList<NodeSlot> Machine { get; set; } = [];
 
-    /// <summary>The group of equivalent nodes that this node belongs to, or null if the node is ineligible.</summary>
+    /// <summary>
+    /// The nodes that placement rules cannot tell apart from this one. Null if this node is not eligible for instances.
+    /// </summary>
     public NodeClass? Class { get; set; }
 
     public int Instances { get; private set; }
@@ -46,14 +48,14 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     public int Starting { get; private set; }
 
     /// <summary>
-    /// The placement score, from 0 to 100,000. It is the free share of the node's scarcest resource (in thousandths) multiplied
-    /// by the score that the node reports (0 to 100).
+    /// The placement score, from 0 to 100,000: the free share of the node's scarcest resource (0 to 1,000) times the node's
+    /// self-reported score (0 to 100).
     /// </summary>
     public int Score => FreeShare * ReportedScore;
 
     public int ReportedScore => view?.Score ?? 0;
 
-    /// <summary>The free share of the scarcest resource, in thousandths.</summary>
+    /// <summary>How much of the node's scarcest resource is free, from 0 to 1000.</summary>
     public int FreeShare { get; private set; } = FullShare;
 
     private NodeCapacity Capacity => view?.Capacity ?? default;

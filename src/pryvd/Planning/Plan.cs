@@ -14,12 +14,12 @@ public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason,
 /// The decisions to apply now, in order, and the instances that must wait. The same input always produces the same plan.
 /// </summary>
 /// <param name="Waits">The waiting instances, sorted by instance id.</param>
-/// <param name="ByTime">Whether any instance has a wait that ends by itself after a certain time.</param>
+/// <param name="ByTime">Whether any instance is only waiting for a timer.</param>
 public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanWait> Waits, bool ByTime)
 {
     /// <summary>
-    /// The steps in the updates of whole components, such as finishing or rolling back an update. These steps are applied after
-    /// the decisions about individual instances.
+    /// Actions on whole components, such as finishing or rolling back an update. They are applied after the decisions about
+    /// single instances.
     /// </summary>
     public IReadOnlyList<UpdateStep> Steps { get; init; } = [];
 
@@ -39,7 +39,7 @@ public enum UpdateAction
     /// <summary>The canary instances are healthy, so the remaining instances are updated too.</summary>
     Promote,
 
-    /// <summary>Every instance that can be updated has the new version and is healthy.</summary>
+    /// <summary>The update is complete: every instance that can be updated runs the new version and is healthy.</summary>
     Finish,
 
     /// <summary>The new version failed, so the component is rolled back to an earlier version.</summary>
@@ -49,5 +49,5 @@ public enum UpdateAction
 /// <summary>A step in the update of a whole component.</summary>
 /// <param name="Component">The component's name.</param>
 /// <param name="Version">The component's current version.</param>
-/// <param name="RollbackVersion">The version to roll back to, or 0 for other actions.</param>
+/// <param name="RollbackVersion">The version to roll back to, or 0 if this step is not a rollback.</param>
 public sealed record UpdateStep(string Component, long Version, UpdateAction Action, string Reason, long RollbackVersion = 0);

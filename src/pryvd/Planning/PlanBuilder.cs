@@ -37,8 +37,8 @@ internal sealed class PlanBuilder
     public PlanInput Input { get; }
 
     /// <summary>
-    /// All instances, highest priority first. Each instance's first replica is ordered before further replicas, so that primaries
-    /// are spread across nodes.
+    /// All instances, highest priority first. First replicas come before the other replicas, so that primaries are spread across
+    /// nodes.
     /// </summary>
     public IReadOnlyList<ClassifiedInstance> Instances { get; }
 
@@ -65,7 +65,6 @@ internal sealed class PlanBuilder
             DueMs = Instances.Min(item => item.DueMs),
         };
 
-    /// <summary>Records that the instance must wait, and why.</summary>
     /// <param name="needsOperator">Whether an operator must act to end the wait.</param>
     public void Wait(ClassifiedInstance item, string reason, bool needsOperator = false) =>
         _waits.Add((new PlanWait(item.Instance, item.Bucket, reason, needsOperator), item.ByTime));
@@ -101,8 +100,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Records whether a follower is in sync and may replace its primary. Nothing is recorded if the plan has another decision
-    /// about the follower or its primary.
+    /// Adds a decision that marks a follower as in sync or out of sync with its primary. Skipped if the plan already has a
+    /// decision about either replica.
     /// </summary>
     public void Sync(ClassifiedInstance item, DecisionAction action, string reason, Assignment primary)
     {
@@ -113,7 +112,9 @@ internal sealed class PlanBuilder
         }
     }
 
-    /// <summary>Assigns the standby of an instance to a node. Any other decision about the instance takes precedence.</summary>
+    /// <summary>
+    /// Chooses the node for an instance's standby copy. Any other decision about the instance takes precedence.
+    /// </summary>
     /// <param name="slot">Null to remove the standby.</param>
     public void AssignStandby(
         ClassifiedInstance item,
@@ -134,8 +135,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Adds a decision to record that the standby node has a snapshot of the instance's data from before the update. Does nothing
-    /// if the plan already contains a decision for the instance.
+    /// Adds a decision to the plan: record that the standby node has taken a snapshot of the instance's data before the update.
+    /// Does nothing if the plan already has a decision for the instance.
     /// </summary>
     public void RecordCopy(ClassifiedInstance item, NodeId node, long snapshotTimeMs)
     {
@@ -188,9 +189,8 @@ internal sealed class PlanBuilder
     }
 
     /// <summary>
-    /// Returns true if the instance is an extra replica of one service (part) and must wait until the main instance is healthy.
-    /// The main instance runs the services that the replica depends on, such as a database. The reason for waiting is added to
-    /// the plan.
+    /// Returns true if this is an extra copy of one service and must wait for the main instance to be healthy. The main instance
+    /// runs its dependencies, such as a database. Also records the reason in the plan.
     /// </summary>
     private bool AwaitsOwner(ClassifiedInstance item)
     {
@@ -208,7 +208,7 @@ internal sealed class PlanBuilder
         return !isReady;
     }
 
-    /// <summary>Assigns the instance to the best node, or records why it waits.</summary>
+    /// <summary>Assigns the instance to the best node, or records why no node can take it yet.</summary>
     /// <returns>Whether the instance was assigned.</returns>
     public bool Place(ClassifiedInstance item, int? parallel)
     {
@@ -256,7 +256,7 @@ internal sealed class PlanBuilder
     private static bool MayTake(NodeSlot slot, ClassifiedInstance item) =>
         slot.IsInTransition || Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null) is null;
 
-    /// <summary>Assigns the instance to a specific node, or records why it waits.</summary>
+    /// <summary>Assigns the instance to the given node, or records why that is not possible yet.</summary>
     public void PlaceOn(ClassifiedInstance item, Node node)
     {
         if (AwaitsRelease(item))
@@ -327,8 +327,8 @@ internal sealed class PlanBuilder
     public string WhyNoDestination(ClassifiedInstance item) => SearchFor(item).WhyNone(item.Instance, null);
 
     /// <summary>
-    /// Returns the object that searches for a node for the instance. With <c>stays_in</c>, the search is limited to the location
-    /// of the instance's first replica. That replica may have been placed earlier in this plan.
+    /// Creates the search for a node that can run the instance. With <c>stays_in</c>, only nodes in the same location as the
+    /// instance's first replica qualify. That replica may have been placed earlier in the current plan.
     /// </summary>
     private NodeSearch SearchFor(ClassifiedInstance item)
     {

@@ -104,7 +104,7 @@ public static class PlanExplainer
 }
 
 /// <summary>How well a node suits an instance.</summary>
-/// <param name="Taken">Whether the instance is on this node or is assigned to it by the plan.</param>
+/// <param name="Taken">Whether the instance is already on this node, or the plan places it there.</param>
 /// <param name="Score">Higher is better. The score is 0 if the node cannot accept the instance.</param>
 /// <param name="Reasons">The most important reason comes first.</param>
 public sealed record NodeVerdict(Node Node, bool Taken, bool Possible, int Score, IReadOnlyList<string> Reasons);

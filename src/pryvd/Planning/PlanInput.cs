@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>All inputs of a plan.</summary>
+/// <summary>Everything that the planner reads to decide where instances run.</summary>
 public sealed record PlanInput
 {
     public required ClusterState State { get; init; }
@@ -16,8 +16,8 @@ public sealed record PlanInput
     public required TimeSpan Now { get; init; }
 
     /// <summary>
-    /// The time as of which the cluster state in this input is known to be complete: it includes everything committed earlier.
-    /// The planner uses this time to decide whether a lease has expired.
+    /// This input includes everything committed before this time. The planner uses the time to decide whether a lease has
+    /// expired.
     /// </summary>
     public required TimeSpan FreshAsOf { get; init; }
 
@@ -64,13 +64,13 @@ public sealed record PlanInput
         var copy = assignment.Standby is { } standbyNode ? ReportedBy(standbyNode) : null;
         if (copy is not null && copy.Term != assignment.History.StandbyTerm)
         {
-            // Ignore a standby copy that this node stored during an earlier period as the instance's standby node. That copy is
-            // outdated, because other nodes have stored newer copies since then.
+            // This copy dates from an earlier time when this node held the standby. Other nodes have held newer copies since, so
+            // ignore it.
             copy = new StandbyCopy(0, 0, copy.Error) { Term = assignment.History.StandbyTerm };
         }
 
-        // If the instance has moved to its former standby node, the pre-update snapshot is on the instance's own node. Therefore
-        // check both the instance's node and the standby node, and use the newer snapshot.
+        // Look for the snapshot from before the update on both the instance's node and its standby node, and use the newer one.
+        // The instance may have moved to the node that took the snapshot.
         return
             ReportedBy(assignment.Node)?.PreUpdate is { } preUpdate
             && !(copy?.PreUpdate?.SnapshotTimeMs >= preUpdate.SnapshotTimeMs)
@@ -84,8 +84,8 @@ public sealed record PlanInput
     }
 
     /// <summary>
-    /// Returns the replication position from the replica's previous report. Falls back to the latest position if the replica's
-    /// role has changed since that report.
+    /// Returns the replication position from the replica's second-to-last report. If the replica's role has changed since then,
+    /// returns the latest position instead.
     /// </summary>
     public ReplicaPosition? PreviousPositionOf(Assignment copy) =>
         View.Find(copy.Node)?.PreviousPositions.GetValueOrDefault(copy.Instance) is { } reported

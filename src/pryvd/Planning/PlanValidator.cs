@@ -197,8 +197,8 @@ public static class PlanValidator
     }
 
     /// <summary>
-    /// Validates a standby decision. A standby must not be on the instance's own node, and must not be dropped while it may be
-    /// the last copy of the data.
+    /// Checks a planned change to an instance's standby copy. The copy must not be on the instance's own node, and must not be
+    /// dropped if it may be the last copy of the data.
     /// </summary>
     private static string? ValidateStandby(PlanInput input, Decision decision, Assignment assignment)
     {
@@ -292,9 +292,7 @@ public static class PlanValidator
             );
     }
 
-    /// <summary>
-    /// Returns the reason why the instance may still be running on its node, or null if it has certainly stopped.
-    /// </summary>
+    /// <summary>Returns why the instance may still be running on its node, or null if it has certainly stopped.</summary>
     private static string? ValidateStopped(PlanInput input, Assignment assignment)
     {
         var node = input.State.Nodes.Find(assignment.Node);

@@ -15,7 +15,7 @@ namespace Pryvd.Planning;
 internal static class PrimaryFailover
 {
     /// <summary>
-    /// Returns the classified instances, with updated actions for the replicas that are affected by a failover.
+    /// Returns the same instances, with the planned action changed for each replica that takes part in a failover.
     /// </summary>
     public static List<ClassifiedInstance> Apply(PlanInput input, List<ClassifiedInstance> sorted)
     {
@@ -114,8 +114,7 @@ internal static class PrimaryFailover
 
         if (obstacle is not null)
         {
-            // Shortly after the primary has failed, an unavailable replica may just be restarting or briefly unresponsive, so
-            // plan again soon.
+            // Shortly after the primary fails, an unavailable replica may only be restarting or slow, so check again soon.
             var isEarly = input.View.SilenceOf(assignment.Node, input.Now) < 2 * input.Timing.Dead;
             return primary.Bucket == Bucket.Start
                 ? []
@@ -167,7 +166,7 @@ internal static class PrimaryFailover
             ];
 
     /// <summary>
-    /// Describes the new primary's replication position. Mentions the data loss if the old primary was further ahead.
+    /// Describes how far the new primary has replicated, and mentions lost data if the old primary was further ahead.
     /// </summary>
     private static string DescribePosition(PlanInput input, Assignment primary, long position)
     {
@@ -212,7 +211,7 @@ internal static class PrimaryFailover
     }
 
     /// <summary>
-    /// Whether a planned change of primary (switchover) is being rolled back. In that case the old primary starts again.
+    /// Whether a planned change of the primary replica is being rolled back. The old primary is then started again.
     /// </summary>
     private static bool IsRollingBack(PlanInput input, Assignment assignment) =>
         input.State.Jobs.Values.Any(job =>

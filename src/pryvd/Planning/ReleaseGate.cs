@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Delays a component's update while a 'release' hook is still running or must run first.</summary>
+/// <summary>Delays a component's update until its 'release' hook has run.</summary>
 internal static class ReleaseGate
 {
     /// <summary>Returns the reason why the component's running instances cannot be updated yet, or null if they can.</summary>
@@ -11,8 +11,8 @@ internal static class ReleaseGate
         FindRunningHook(input, component) ?? FindPendingRelease(input, component);
 
     /// <summary>
-    /// Checks for a running 'release' hook of an earlier version, which may be migrating data. The wait is limited by the hook's
-    /// timeout.
+    /// Returns a reason to wait if an earlier version's 'release' hook is still running, because it may be migrating data. The
+    /// hook's timeout limits the wait.
     /// </summary>
     private static string? FindRunningHook(PlanInput input, Component component)
     {
@@ -29,9 +29,9 @@ internal static class ReleaseGate
     }
 
     /// <summary>
-    /// Orders the updates of components that were applied together. Components with a 'release' hook are updated first, sorted by
-    /// name, and the others wait. A component that is not serving does not wait, because the hook may depend on it. An example is
-    /// a broken database that this update repairs.
+    /// Orders the updates of components that were applied together. Components with a 'release' hook go first, in name order, and
+    /// the others wait. A component that is down does not wait, because the hook may need it, for example a broken database that
+    /// this update repairs.
     /// </summary>
     private static string? FindPendingRelease(PlanInput input, Component component)
     {

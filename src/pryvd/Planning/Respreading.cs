@@ -62,8 +62,8 @@ internal static class Respreading
     }
 
     /// <summary>
-    /// Whether the component is stateless and all its instances are serving. An instance may be stopped briefly for a move only
-    /// if both are true.
+    /// Whether the component is stateless and all its instances are serving. Only then may one of them be stopped briefly to move
+    /// it.
     /// </summary>
     private static bool IsSettled(PlanInput input, Component component) =>
         component is { Stopped: false, Deleting: false, Update: { Stage: UpdateStage.None, IsPaused: false } }

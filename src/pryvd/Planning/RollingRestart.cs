@@ -73,8 +73,8 @@ internal static class RollingRestart
     private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
 
     /// <summary>
-    /// Returns the reason why the next restart must wait, or null if it can proceed. The result also indicates whether the wait
-    /// ends after a fixed time.
+    /// Returns why the next restart must wait, or null if it can proceed. ByTime is true if the restart is only waiting for a
+    /// timer.
     /// </summary>
     private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {

@@ -5,9 +5,9 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Applies a component's current spec to its instances in batches, according to the update policy. Each batch starts when the
-/// previous batch is healthy. The first failure halts or rolls back the update. An instance gets the spec immediately if it is
-/// stopped, or if its process and health checks are unchanged.
+/// Updates a component's instances in batches, following its update policy. A batch starts when the previous one is healthy. The
+/// first failure halts or rolls back the update. An instance is updated at once if it is stopped, or if its process and health
+/// checks do not change.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -56,9 +56,9 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// Whether a follower's update must wait because the follower may soon become the primary. This happens when the replica
-    /// count is lowered and the current primary is removed. If the follower were restarting for its update at that moment, it
-    /// could not take over, and the new version would appear to have failed.
+    /// Whether a follower's update must wait because it may soon become the primary. This happens when lowering the replica count
+    /// removes the current primary. A follower that is restarting for an update could not take over, and the new version would
+    /// appear to have failed.
     /// </summary>
     private static bool IsAboutToTakeOver(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -88,7 +88,7 @@ internal static class RollingUpdate
         return true;
     }
 
-    /// <summary>Whether a replica that is not being removed is still within its grace period for becoming healthy.</summary>
+    /// <summary>Whether a replica still has time to become healthy. False for a replica that is being removed.</summary>
     private static bool IsBecomingHealthy(PlanBuilder builder, Component component, Assignment copy) =>
         component.Spec.Has(copy.Instance)
         && copy.Wanted
@@ -123,8 +123,8 @@ internal static class RollingUpdate
 
         if (component.Update.Stage != UpdateStage.None)
         {
-            // Plan again soon even if no instance is waiting. The next step may depend on a status change, for example while the
-            // only instance is being verified.
+            // Plan again soon even if no instance is waiting, because the update's next step may depend on a status change. This
+            // happens, for example, while a component's only instance is being verified.
             builder.Watch();
         }
 
@@ -134,8 +134,8 @@ internal static class RollingUpdate
             running.ForEach(item => builder.Wait(item with { ByTime = gate.ByTime }, $"{item.Reason}; {gate.Reason}"));
         }
 
-        // Add each updated instance whose health is still being checked to the plan's waiting instances. The leader runs the
-        // planner again soon only if the plan has something to wait for.
+        // List the updated instances that are not confirmed healthy yet as waiting. This makes the leader run the planner again
+        // soon.
         trials
             .Where(trial =>
                 trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
@@ -165,7 +165,7 @@ internal static class RollingUpdate
         }
     }
 
-    /// <summary>Updates the next batch of instances, and lists the remaining instances in the plan as waiting.</summary>
+    /// <summary>Updates the next batch of instances. The remaining instances are added to the plan as waiting.</summary>
     /// <returns>The number of instances updated.</returns>
     private static int UpdateNext(PlanBuilder builder, List<ClassifiedInstance> running, int free)
     {
@@ -213,8 +213,8 @@ internal static class RollingUpdate
             return false;
         }
 
-        // Reassign the instance's ports, because the new spec may add or remove spare ports. Spare ports are used by updates that
-        // start the new process before stopping the old one.
+        // Allocate the instance's ports again, because the new spec may change whether it needs extra ports. These are needed if
+        // an update starts the new process before stopping the old one.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
             var reason = $"{item.Reason}. The process settings are unchanged, so the instance is not restarted";
@@ -311,8 +311,8 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// With <c>rollback: data</c>, returns the reason why the instance must wait for its pre-update snapshot to be taken or
-    /// restored. Returns null if no wait is needed.
+    /// For a component with <c>rollback: data</c>, returns why the instance must wait for a snapshot of its data to be taken or
+    /// restored. Returns null if it need not wait.
     /// </summary>
     private static string? FindDataWait(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -325,7 +325,7 @@ internal static class RollingUpdate
             return DataGates.StopDelay(builder.Input, item.Component, assignment);
         }
 
-        // The code below can be removed in version 0.6. It is needed only for clusters in which some nodes still run version 0.4.
+        // Until 0.6: the code below is needed only for clusters in which some nodes still run version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
             const string copying = "the instance's data is being copied so that the update can be rolled back";

@@ -4,13 +4,13 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// A group of equivalent nodes that match a component's tag constraints. Also lists the group's failure domains, in the order of
-/// the 'spread' setting.
+/// A group of interchangeable nodes that have the tags a component requires. Includes their failure domains, such as datacenter
+/// and rack, in the order of the 'spread' setting.
 /// </summary>
 internal sealed record Site(NodeClass Nodes, string[] Domains);
 
 /// <summary>
-/// The node groups that are eligible for one combination of tag constraints and spread setting. Most components use the same
+/// The groups of nodes that satisfy one combination of tag constraints and spread setting. Most components use the same
 /// combination, so the result is computed once and shared.
 /// </summary>
 internal sealed class Sites
@@ -26,7 +26,9 @@ internal sealed class Sites
 
     public IReadOnlyList<Site> All { get; }
 
-    /// <summary>For each level of failure domain, such as the datacenter, the distinct values that the nodes have.</summary>
+    /// <summary>
+    /// The distinct values that the nodes have at each level of failure domain, for example all datacenter names.
+    /// </summary>
     public IReadOnlyList<string>[] Values { get; }
 
     public Site? Find(NodeClass nodes) => _byClass.GetValueOrDefault(nodes);

@@ -24,9 +24,10 @@ internal sealed class SpreadCounts(IReadOnlyList<string> spread)
     public int On(NodeSlot slot) => _nodes.GetValueOrDefault(slot.Node.Id);
 
     /// <summary>
-    /// Returns the lowest instance count for each level of failure domain, such as the count in the least used datacenter.
+    /// For each level of failure domain, returns the instance count of its least used domain. An example is the count in the
+    /// datacenter with the fewest instances.
     /// </summary>
-    /// <param name="values">The distinct domains at each level.</param>
+    /// <param name="values">For each level of failure domain, all its values, such as the names of all datacenters.</param>
     public int[] MinPerDomain(IReadOnlyList<string>[] values) =>
         [
             .. _domains.Select(
@@ -34,7 +35,9 @@ internal sealed class SpreadCounts(IReadOnlyList<string> spread)
             ),
         ];
 
-    /// <param name="position">The index of the failure domain level in the component's 'spread' setting.</param>
+    /// <param name="position">
+    /// The position in the component's 'spread' list, such as 0 for 'datacenter' in [datacenter, rack].
+    /// </param>
     public int In(int position, string domain) => _domains[position].GetValueOrDefault(domain);
 
     public IReadOnlyList<int> In(string[] domains) =>

@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Chooses the node that stores each instance's standby copy. Prefers a node that is in another failure domain and could run the
-/// instance. A standby moves only if its node is drained, is removed, or has been dead for longer than the failover delay. A
-/// standby never moves while the instance's own node is unavailable, because the standby may be the last copy of the data.
+/// Chooses the node for each instance's standby copy. Prefers a node in another failure domain that could run the instance. The
+/// copy moves only if its node is drained, removed, or dead for longer than the failover delay. It never moves while the
+/// instance's own node is down, because it may be the last copy.
 /// </summary>
 internal static class StandbyPlanner
 {
@@ -54,8 +54,8 @@ internal static class StandbyPlanner
     }
 
     /// <summary>
-    /// Plans the move of a standby to a new node. The move ends when the new standby is complete. If the instance's data becomes
-    /// unavailable before then, the previous standby is used again.
+    /// Plans moving an instance's standby copy to another node. The move ends when the new copy is complete. If the instance's
+    /// own data becomes unavailable first, the old copy is used again.
     /// </summary>
     private static void PlanHandover(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
     {
@@ -76,8 +76,8 @@ internal static class StandbyPlanner
             return;
         }
 
-        // Do not assume that the new standby node is empty if it has not reported to this leader yet. It may already store a
-        // newer standby.
+        // A node that has not reported to this leader yet may already store a newer standby copy, so do not assume that it has
+        // none.
         var hasNoCopy = successor is null || successor.Node.IsUnresponsive || input.View.Find(successor.Node.Id) is not null;
         if (hasNoCopy && previous is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
@@ -183,8 +183,8 @@ internal static class StandbyPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// Returns a sort key that prefers nodes in other failure domains than the instance's node. The key has one letter per domain
-    /// level, largest first: 'a' if the two nodes are in different domains, and 'b' if they share the domain.
+    /// Returns a sort key that prefers nodes outside the instance's failure domains. The key has one letter per level, widest
+    /// first: 'a' if the node is in another domain than the instance, and 'b' if it is in the same.
     /// </summary>
     private static string DomainSortKey(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
         builder.Pool.Find(assignment.Node) is { } home

@@ -32,8 +32,8 @@ public static class Succession
         ];
 
     /// <summary>
-    /// Returns a repairable fault on the replica's node, or null if there is none. A node with such a fault may store writes that
-    /// the other replicas lack. These writes must not be discarded, because they become available again after the repair.
+    /// Returns a repairable fault on the node of the primary or of an unavailable in-sync follower, or null. That node may hold
+    /// writes that the other replicas lack. They must not be discarded, because they are available again after the repair.
     /// </summary>
     public static NodeCondition? FindNodeCondition(ClusterState state, Assignment primary) =>
         UnavailableInSync(state, primary)
@@ -43,8 +43,7 @@ public static class Succession
             ?.Condition;
 
     /// <summary>
-    /// Returns the cluster time since which the failover from this primary has been waiting for other replicas, or null if it is
-    /// not waiting.
+    /// Returns the cluster time at which this primary's failover began to wait for other replicas, or null if it is not waiting.
     /// </summary>
     public static long? AwaitedSince(ClusterState state, Assignment primary) =>
         primary.AwaitingMs > 0
@@ -53,7 +52,7 @@ public static class Succession
             ? since
             : null;
 
-    /// <summary>Returns the followers that may take over, the most up-to-date first.</summary>
+    /// <summary>Returns the followers that may become the primary, the most up-to-date first.</summary>
     internal static List<ClassifiedInstance> Successors(
         PlanInput input,
         Assignment primary,
@@ -105,8 +104,8 @@ public static class Succession
     }
 
     /// <summary>
-    /// Whether the follower has reached the replication position that the primary last reported. Some components report no
-    /// position for their primary.
+    /// Whether the follower has reached the replication position that the primary last reported. If the component reports no
+    /// position for its primary, it is enough that the primary is healthy and the follower reports a position.
     /// </summary>
     internal static bool IsCaughtUp(PlanInput input, Assignment primary, Assignment follower)
     {

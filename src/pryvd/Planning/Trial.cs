@@ -14,15 +14,15 @@ internal enum TrialResult
     Failed,
 }
 
-/// <summary>The update progress of an instance that already runs the component's new version.</summary>
+/// <summary>The update progress of an instance that already runs the new version.</summary>
 /// <param name="Reason">What the update is waiting for, or what failed.</param>
-/// <param name="ByTime">True if the update is only waiting for a timer.</param>
+/// <param name="ByTime">True if the update only has to wait for some time to pass.</param>
 internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string Reason, bool ByTime = false)
 {
-    /// <summary>Evaluates the update progress of one instance.</summary>
+    /// <summary>Checks how far one instance has got with its update.</summary>
     /// <param name="isChecksOnly">
-    /// True if the update changed only the health checks. The instance is then not restarted, so its recorded status may come
-    /// from the old checks. The node must confirm that the new checks have passed.
+    /// True if the update changed only the health checks. The instance then does not restart, so its status may come from the old
+    /// checks, and the node must confirm that the new ones pass.
     /// </param>
     /// <returns>Null if the update skips the instance, because the instance should not run or its node is unavailable.</returns>
     public static Trial? Evaluate(PlanBuilder builder, ClassifiedInstance item, bool isChecksOnly)
@@ -115,8 +115,8 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining };
 
     /// <summary>
-    /// Whether the instance's recorded status is current. It is current if the node has read the assignment and the status
-    /// matches the node's latest report. The update does not wait for a node that is down for maintenance.
+    /// Whether the instance's stored status is up to date: its node has seen the latest assignment and reports the same status.
+    /// Also true for a node in maintenance, so that the update does not wait for it.
     /// </summary>
     private static bool HasReported(PlanBuilder builder, Assignment assignment) =>
         builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining }

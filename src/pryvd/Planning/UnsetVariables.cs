@@ -7,11 +7,11 @@ namespace Pryvd.Planning;
 /// <summary>Finds instances that cannot start because a required cluster variable is not set.</summary>
 internal static class UnsetVariables
 {
-    /// <summary>Returns a wait reason for each instance that lacks a required variable.</summary>
+    /// <summary>Returns the instances that must wait because a required variable is not set, each with the reason.</summary>
     /// <param name="input">
     /// The planner input, in which the given component specs are already applied to the cluster state.
     /// </param>
-    /// <param name="plan">The plan that assigns each instance to a node.</param>
+    /// <param name="plan">The plan that says on which node each instance will run.</param>
     /// <param name="specs">The components to check.</param>
     public static IEnumerable<PlanWait> FindWaits(PlanInput input, Plan plan, IEnumerable<ComponentSpec> specs)
     {
@@ -30,7 +30,7 @@ internal static class UnsetVariables
                     yield return new PlanWait(
                         instance,
                         Bucket.Wait,
-                        $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {HowToSet(unset)}"
+                        $"{LegacyPhrases.UnsetVariables} {node.Name}: {string.Join(", ", unset)}; set {HowToSet(unset)}"
                     )
                     {
                         UnsetVariables = unset,
@@ -41,8 +41,8 @@ internal static class UnsetVariables
     }
 
     /// <summary>
-    /// Returns the cluster variables that the spec uses, each with the names that can provide its value. In a template,
-    /// <c>a.b</c> may also be an entry of a map named <c>a</c>.
+    /// Returns the cluster variables that the spec uses. Each comes with the variable names that could supply its value: in a
+    /// template, <c>a.b</c> may be the variable <c>a.b</c> or the entry <c>b</c> of a map <c>a</c>.
     /// </summary>
     public static IReadOnlyList<(string Key, IEnumerable<string> Names)> KeysOf(ComponentSpec spec) =>
         [

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>How many more instances may be updated now, or the reason why the update must wait.</summary>
+/// <summary>How many more instances may be updated now, or why the update must wait.</summary>
 /// <param name="Reason">The reason why the update must wait if <paramref name="Free"/> is 0. Otherwise empty.</param>
 /// <param name="ByTime">Whether the update is only waiting for a timer.</param>
 internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
@@ -57,7 +57,7 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
     }
 
     /// <summary>
-    /// Decides the next step once all canary instances are healthy. If the update policy defines a verification, the verification
+    /// Decides how an update continues once all canary instances are healthy. If the update policy has a verification check, it
     /// runs on one canary. Otherwise the update waits for an operator.
     /// </summary>
     private static UpdateGate OnCanariesHealthy(

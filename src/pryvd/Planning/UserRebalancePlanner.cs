@@ -7,10 +7,12 @@ namespace Pryvd.Planning;
 /// <summary>Plans moves of users away from nodes that are low on CPU, memory or disk space.</summary>
 internal static class UserRebalancePlanner
 {
-    /// <summary>Users are moved off nodes whose resource score is at most this value.</summary>
+    /// <summary>Users are moved off a node when its score for free resources is at most this value.</summary>
     public const int LowScore = 20;
 
-    /// <summary>Only nodes with at least this resource score receive users, so that users are not moved back and forth.</summary>
+    /// <summary>
+    /// Users are moved only to nodes with at least this score for free resources, so that they are not moved back and forth.
+    /// </summary>
     public const int GoodScore = 60;
 
     /// <summary>Chooses a destination for the users of each instance on an overloaded node.</summary>

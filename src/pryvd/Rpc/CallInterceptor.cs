@@ -6,7 +6,7 @@ namespace Pryvd.Rpc;
 /// <summary>Base class for interceptors that wrap unary and streaming calls with the same code.</summary>
 internal abstract class CallInterceptor : Interceptor
 {
-    /// <summary>Wraps one call.</summary>
+    /// <summary>Runs around each gRPC call.</summary>
     /// <param name="request">Null for client-streaming and duplex calls.</param>
     /// <param name="next">Runs the call's handler.</param>
     protected abstract Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next);

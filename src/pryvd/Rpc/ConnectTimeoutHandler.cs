@@ -1,8 +1,8 @@
 namespace Pryvd.Rpc;
 
 /// <summary>
-/// Reports a connect timeout as a connection error. By default, .NET reports the timeout as a cancellation, which gRPC turns into
-/// the status CANCELLED with no message. After that status, callers would neither retry nor try another peer.
+/// Reports a connect timeout as a connection error. .NET reports it as a cancellation, which gRPC turns into a bare CANCELLED
+/// status. Callers would then neither retry nor try another peer.
 /// </summary>
 internal sealed class ConnectTimeoutHandler(SocketsHttpHandler inner) : DelegatingHandler(inner)
 {

@@ -36,7 +36,6 @@ internal sealed class ConnectionLimiter(int maxConnections)
         }
     }
 
-    /// <summary>The slot that one connection occupies.</summary>
     internal sealed class Slot : IDisposable
     {
         private readonly ConnectionLimiter _limiter;

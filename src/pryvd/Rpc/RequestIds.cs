@@ -72,7 +72,7 @@ internal static class RequestIds
     }
 
     /// <summary>
-    /// Prefixes the recorded reason for a change with the name of the HTTP caller, if the request came over HTTP.
+    /// If the request came over HTTP, prepends the caller's name to the reason that is recorded for the change.
     /// </summary>
     public static string PrefixWithRemoteCaller(string cause, Model.Actor actor) =>
         cause.StartsWith(actor.Remote, StringComparison.Ordinal) ? cause : $"{actor.Remote}: {cause}";

@@ -9,7 +9,6 @@ internal sealed class TimeoutStreamWriter<T>(IServerStreamWriter<T> stream, Time
 {
     public const string ResumeTrailer = "pryvd-resume-position";
 
-    /// <summary>Writes one message.</summary>
     /// <param name="position">Where to resume after this message; empty if the reader would have to start over.</param>
     public async Task WriteAsync(T message, string position)
     {

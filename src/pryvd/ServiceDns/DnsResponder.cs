@@ -1,6 +1,5 @@
 namespace Pryvd.ServiceDns;
 
-/// <summary>Builds the reply to a DNS query.</summary>
 internal static class DnsResponder
 {
     /// <summary>Answers a query from the name table.</summary>

@@ -26,9 +26,7 @@ internal sealed class NameTable
     /// </summary>
     private readonly FrozenSet<string> _emptyNonTerminals;
 
-    /// <summary>
-    /// For each wildcard host pattern that gives every user a host name, the component that the pattern belongs to.
-    /// </summary>
+    /// <summary>Maps each per-user host pattern, such as {user}.example, to its component.</summary>
     private readonly Dictionary<string, string> _components = new(StringComparer.Ordinal);
     private readonly Dictionary<InstanceId, Entry> _homes = [];
     private readonly Func<string, string, InstanceId?> _homeOf;
@@ -68,8 +66,8 @@ internal sealed class NameTable
 
             if (HostPattern.IsPerUser(route.Host))
             {
-                // If running instances serve this route, use their component. Running instances still serve their old host names,
-                // even if the latest spec declares different names.
+                // Prefer the component of the instances that serve this route. They keep their old host names even if the latest
+                // spec declares new ones.
                 if (
                     (
                         route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault()
@@ -141,8 +139,8 @@ internal sealed class NameTable
         ?? (_emptyNonTerminals.Contains(name) ? new Entry() : null);
 
     /// <summary>
-    /// Resolves a name that matches a wildcard. A per-user name resolves to the instance that stores the user's data, or to no
-    /// address while that instance is not serving. Returns null for an unknown user.
+    /// Resolves a name that matches a wildcard. A user's own host name resolves to the instance that stores the user's data, or
+    /// to no address while that instance is down. Returns null for an unknown user.
     /// </summary>
     private Entry? FindByPattern(string name, string pattern)
     {

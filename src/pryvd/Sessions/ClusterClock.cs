@@ -19,7 +19,6 @@ public sealed class ClusterClock
     private readonly ConcurrentDictionary<string, (long OffsetMs, TimeSpan HeardAt)> _others = new();
     private volatile ClusterTime _time;
 
-    /// <summary>Creates the clock.</summary>
     /// <param name="clock">This node's local clock.</param>
     /// <param name="appliedMs">Time of the last applied command, or zero if there is none.</param>
     public ClusterClock(TimeProvider clock, long appliedMs)

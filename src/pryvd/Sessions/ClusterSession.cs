@@ -11,7 +11,7 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// This node's participation in a cluster, as a Raft member or an observer. Holds the node's copy of the cluster state and its
+/// This node's membership in a cluster, with or without a Raft log. Holds the node's copy of the cluster state and its
 /// connections to peers.
 /// </summary>
 public abstract class ClusterSession : IAsyncDisposable
@@ -83,7 +83,7 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public abstract LogIndex Commit { get; }
 
-    /// <summary>Whether this node is the leader and knows the commit index.</summary>
+    /// <summary>Whether this node is the leader and already knows the current commit index.</summary>
     public abstract bool Leads { get; }
 
     /// <summary>Completes when the leader changes.</summary>
@@ -100,15 +100,15 @@ public abstract class ClusterSession : IAsyncDisposable
     /// <summary>Completes with the exception if the node failed, or with null if it was stopped.</summary>
     public abstract Task<Exception?> Ended { get; }
 
-    /// <summary>Timestamp of the last iteration of the session's main loop.</summary>
+    /// <summary>Timestamp of the last iteration of this node's main cluster loop.</summary>
     public abstract long LastStepTimestamp { get; }
 
     /// <summary>How long the pending disk write has been waiting; zero if none is pending.</summary>
     public virtual TimeSpan DiskStallTime => TimeSpan.Zero;
 
     /// <summary>
-    /// Number of replication hops between this node and a Raft member. This is 0 on a member. It is null on an observer (a node
-    /// without a Raft log) that currently has no node to replicate from.
+    /// Number of replication hops between this node and a Raft member: 0 on a member, and null while the node has no source to
+    /// replicate from.
     /// </summary>
     public abstract int? Depth { get; }
 
@@ -170,7 +170,7 @@ public abstract class ClusterSession : IAsyncDisposable
     }
 
     /// <summary>
-    /// Detects this node's address again. That address is the source address of the node's connections to the Raft members.
+    /// Detects this node's address again, by checking which source address is used to connect to the Raft members.
     /// </summary>
     internal Task RefreshAddressAsync()
     {

@@ -8,9 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Raises the cluster version before proposing the first command that requires the new version. A node that runs an older release
-/// could apply neither the command nor the version change. Therefore neither is written to the log while such a node is in the
-/// cluster or is joining.
+/// Raises the cluster version before proposing the first command that needs it. An older node could apply neither change, so both
+/// are refused while such a node is in the cluster or is joining.
 /// </summary>
 /// <param name="state">Returns the locally applied state.</param>
 /// <param name="confirm">Completes when all committed entries are applied locally; returns null if this node is not the
@@ -56,7 +55,7 @@ internal sealed class ClusterVersionRaiser(
         }
     }
 
-    /// <summary>Raises the version if needed. Returns null if the command may now be proposed.</summary>
+    /// <summary>Raises the cluster version if the command needs it. Returns null if the command may now be proposed.</summary>
     private async Task<ProposalResult?> RaiseAsync(CommandEnvelope command)
     {
         if (CommandVersions.CheckBeforePropose(state(), command, out var version) is { } rejection)

@@ -6,8 +6,7 @@ public sealed record DataFolder(string Path, string IdentityPath)
     public string LogPath => System.IO.Path.Combine(Path, "log");
 
     /// <summary>
-    /// Path of the file that identifies this node as an observer, which is a node without a Raft log; see
-    /// <see cref="Observer.ObserverMarker"/>.
+    /// Path of the file that marks this node as one without a Raft log; see <see cref="Observer.ObserverMarker"/>.
     /// </summary>
     public string ObserverPath => System.IO.Path.Combine(Path, "observer");
 

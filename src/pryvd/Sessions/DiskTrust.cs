@@ -6,9 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Tracks whether other nodes have verified that this node's disk was not restored from an older image. The node cannot detect a
-/// restore by itself, so the disk counts as unverified after every start. While the disk is unverified, instances with data do
-/// not start. The timestamps and counters that would reveal an old disk are not updated either.
+/// Tracks whether other nodes have confirmed that this node's disk is not an old image. The node cannot tell by itself, so the
+/// disk is unconfirmed after every start. Until it is confirmed, instances with data do not start, and the timestamps and
+/// counters that would reveal an old disk are not updated.
 /// </summary>
 public sealed class DiskTrust
 {
@@ -21,12 +21,12 @@ public sealed class DiskTrust
     public bool IsVerified => _known.IsVerified;
 
     /// <summary>
-    /// Whether the grace period for disk verification has ended. Afterwards, an instance may start on an unverified disk if its
-    /// data exists only on this node.
+    /// Whether the time allowed for checking that the disk is not outdated has run out. After that, an instance may start without
+    /// the check if its data exists only on this node.
     /// </summary>
     public bool IsGraceOver => _known.IsGraceOver;
 
-    /// <summary>A task that completes when the disk's verification state next changes.</summary>
+    /// <summary>Completes when the result of the check for an outdated disk changes.</summary>
     public Task Changed => Volatile.Read(ref _changed).Task;
 
     public void Verify() => Change(known => known with { IsVerified = true, Released = [] });
@@ -40,8 +40,8 @@ public sealed class DiskTrust
     public void EndGrace() => Change(known => known with { IsGraceOver = true });
 
     /// <summary>
-    /// Allows one instance to start before the disk is verified. Called when the instance's standby copy is known to be no newer
-    /// than the data on this disk. Also called when an operator chooses to use the data on this disk.
+    /// Lets one instance start before the disk is confirmed to be current. Used if the instance's standby copy is no newer than
+    /// this disk's data, or if an operator chooses this disk's data.
     /// </summary>
     public void Release(InstanceId instance) => Change(known => known with { Released = known.Released.Add(instance) });
 

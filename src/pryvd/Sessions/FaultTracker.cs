@@ -13,7 +13,7 @@ namespace Pryvd.Sessions;
 /// </summary>
 public sealed class FaultTracker(ILogger logger, TimeProvider clock)
 {
-    /// <summary>A task that has not failed for this long counts as recovered.</summary>
+    /// <summary>A task counts as recovered once it has gone this long without failing.</summary>
     private static readonly TimeSpan ExpiresAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -35,7 +35,7 @@ public sealed class FaultTracker(ILogger logger, TimeProvider clock)
     public static bool IsRecoverable(Exception failure) =>
         failure is not (InvariantException or StoreException or DiskException or LogDamageException or OutOfMemoryException);
 
-    /// <summary>Records a failure.</summary>
+    /// <summary>Records that a background task has failed.</summary>
     /// <param name="work">Name of the blocked task, worded to fit in the middle of a sentence.</param>
     /// <param name="failure">The exception. If the same failure keeps recurring, it is logged only once.</param>
     public void Record(string work, Exception failure)

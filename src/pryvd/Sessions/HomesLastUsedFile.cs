@@ -36,7 +36,7 @@ internal static class HomesLastUsedFile
     /// Deletes the file that records when the disk was last used. Called if updating the file has failed, because an outdated
     /// timestamp would make the disk appear to be restored from an older image.
     /// </summary>
-    /// <returns>False if the deletion also failed.</returns>
+    /// <returns>False if the timestamp file could not be deleted.</returns>
     public static bool Forget(DataFolder folder)
     {
         try

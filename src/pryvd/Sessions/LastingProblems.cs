@@ -19,7 +19,7 @@ public sealed class LastingProblems(TimeProvider clock)
             .Select(item => item.Value.Warning)
             .Distinct();
 
-    /// <summary>Records the result of a task's latest attempt.</summary>
+    /// <summary>Records the result of a background task's latest attempt.</summary>
     /// <param name="task">Identifies the task.</param>
     /// <param name="warning">Null if the attempt succeeded, or if the task is no longer needed.</param>
     public void Set(string task, NodeWarning? warning)

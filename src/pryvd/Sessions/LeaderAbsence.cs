@@ -16,8 +16,8 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Maximum time that a running member needs to send its first report to a new leader. This holds even if the timeout for
-    /// declaring a node dead is set to its maximum.
+    /// Every running member sends its first report to a new leader within this time, even with the longest allowed timeout for
+    /// declaring a node dead.
     /// </summary>
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(30);
 
@@ -25,13 +25,11 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
     private long _lastSeenAt = clock.GetTimestamp();
     private bool _hasSeenLeader;
 
-    /// <summary>
-    /// The most recent period without a leader that ended when this member heard from another node as the leader.
-    /// </summary>
+    /// <summary>The last period without a leader that ended with the election of another node.</summary>
     private Absence? _followed;
 
     /// <summary>
-    /// The period without a leader that ended when this member was elected. Null if this member is not the leader.
+    /// How long the cluster had no leader before this member was elected. Null if this member is not the leader.
     /// </summary>
     private Absence? _led;
 
@@ -49,9 +47,7 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
         }
     }
 
-    /// <summary>
-    /// How long this member was without a leader, for its report to the new leader. Zero if there was no recent outage.
-    /// </summary>
+    /// <summary>How long this member was recently without a leader, or zero. The value is reported to the new leader.</summary>
     public TimeSpan ToReport
     {
         get
@@ -92,8 +88,8 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
     }
 
     /// <summary>
-    /// Records how long another member was without a leader. The value is used only if this node, now the leader, started during
-    /// the outage and so could not measure all of it.
+    /// Records how long another member saw no leader. Used only if this node, the new leader, started during the outage and could
+    /// not measure all of it.
     /// </summary>
     public void OnReported(TimeSpan duration)
     {
@@ -107,8 +103,8 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
     }
 
     /// <summary>
-    /// Returns the start and end of the period without a leader that ended when this node was elected. Returns null if there was
-    /// no such outage, or if this node is still waiting for the other members' reports.
+    /// Returns the start and end of the leaderless period that ended when this node was elected. Returns null if there was none,
+    /// or if the other members have not all reported yet.
     /// </summary>
     /// <param name="nowMs">The cluster time.</param>
     public LeaderOutage? FindOutage(long nowMs)

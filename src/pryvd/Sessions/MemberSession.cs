@@ -21,8 +21,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// This node's session as a Raft member. The session owns the log, the state store, the Raft replica and the peer connections,
-/// and closes them in reverse order of creation.
+/// This node's life as a Raft member. Owns the log, the state store, the Raft replica and the peer connections, and closes them
+/// in reverse order of creation.
 /// </summary>
 public sealed class MemberSession : ClusterSession
 {
@@ -69,8 +69,7 @@ public sealed class MemberSession : ClusterSession
     public PeerTransport Transport { get; }
 
     /// <summary>
-    /// The cluster settings at the time the Raft replica started. The log may contain newer settings that had not been applied
-    /// yet.
+    /// The cluster settings when Raft started on this node. The log may contain newer settings that were not applied yet.
     /// </summary>
     internal Settings InitialSettings { get; }
 

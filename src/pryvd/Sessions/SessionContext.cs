@@ -7,7 +7,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions;
 
-/// <summary>The dependencies of a session.</summary>
+/// <summary>The objects that a node needs while it is active in a cluster.</summary>
 public sealed class SessionContext(
     DataFolder folder,
     NodeIdentity identity,

@@ -5,15 +5,15 @@ namespace Pryvd.Sessions;
 /// <summary>This node cannot continue as the same cluster member. The message says why and what to do.</summary>
 public sealed class SessionException(string message) : Exception(message)
 {
-    /// <summary>The address of the original node, if this machine is a clone.</summary>
+    /// <summary>If this machine is a clone of another node, that node's address.</summary>
     public string? RunsAt { get; init; }
 
     /// <summary>Whether the error goes away once other nodes have been upgraded.</summary>
     public bool IsTemporary { get; init; }
 
     /// <summary>
-    /// The time when the instance data on the disk was last used. Set only if the disk was restored from an older image. The node
-    /// can recover from that error by fetching the cluster state from other nodes.
+    /// When the instance data on this disk was last used. Set only if the error is that the disk was restored from an older
+    /// image. The node can then recover by fetching the cluster state from other nodes.
     /// </summary>
     public long? DiskMs { get; init; }
 

@@ -23,20 +23,22 @@ internal static class StartCheck
     /// <summary>Timeout for checking the peers' versions at the first start after an upgrade.</summary>
     private static readonly TimeSpan VersionCheckTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often a clone of a node contacts the original node, so that the cluster keeps reporting the clone.</summary>
+    /// <summary>
+    /// How often a cloned machine contacts the original node, so that the cluster keeps warning about the clone.
+    /// </summary>
     public static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs the startup checks against the peers.</summary>
     /// <param name="own">
-    /// The cluster id, epoch and member id of the local Raft log. The member id is empty for an observer, which has no log.
+    /// The cluster id, epoch and member id of this node's Raft log. The member id is empty if the node has no log.
     /// </param>
     /// <param name="known">
     /// The last known Raft members, including this node with its previous address. The sequence is enumerated before this method
     /// returns.
     /// </param>
     /// <returns>
-    /// The highest log index that this member ever acknowledged, or the maximum possible index if the disk is outdated. The disk
-    /// is outdated if peers have seen a higher start count or uptime for this node than the disk stores.
+    /// The highest log index that this member ever acknowledged. If the disk is outdated, returns the maximum index instead. The
+    /// disk is outdated if it stores a lower start count or uptime than peers have seen.
     /// </returns>
     /// <exception cref="SessionException">This node must not start.</exception>
     public static Task<LogIndex> RunAsync(
@@ -55,7 +57,7 @@ internal static class StartCheck
         return Task.Run(() => CheckWithPeersAsync(own, members, context, stop), stop);
     }
 
-    /// <summary>Returns the error message for a member of an earlier epoch.</summary>
+    /// <summary>Returns the error message for a member from before the cluster's last recovery.</summary>
     public static string OldEpochMessage(Epoch own, Epoch newest, SessionContext context) =>
         $"the cluster was recovered or restored without this node. The cluster is in epoch {newest}, but this node's "
         + $"log is from epoch {own} and may contain entries that the cluster no longer has. To rejoin, "
@@ -106,7 +108,8 @@ internal static class StartCheck
     }
 
     /// <summary>
-    /// Runs on a clone of a node. Keeps contacting the original node, so that the cluster can report the clone.
+    /// Runs on a machine that was cloned from a node. Keeps contacting the original, so that the cluster can warn about the
+    /// clone.
     /// </summary>
     public static async Task RemindAsync(SessionContext context, string peerAddress, Func<bool> isRefused, CancellationToken stop)
     {

@@ -10,8 +10,8 @@ namespace Pryvd.Sessions;
 public sealed class StateAge
 {
     /// <summary>
-    /// Maximum number of queued samples, each of which records a commit index and the time at which it was seen. When the queue
-    /// is full, the newest sample is overwritten. The age of the state may then be overestimated, but never underestimated.
+    /// Maximum number of queued samples. Each sample is a commit index and the time at which it was seen. When the queue is full,
+    /// the newest sample is overwritten. The local state may then look older than it is, but never newer.
     /// </summary>
     private const int MaxSamples = 64;
 
@@ -21,8 +21,10 @@ public sealed class StateAge
     private long? _reachedAt;
 
     /// <summary>Records the highest known commit index at a point in time.</summary>
-    /// <param name="commit">The commit index. A decrease is ignored, because the leader caps the reported index at the end of the
-    /// follower's log.</param>
+    /// <param name="commit">
+    /// The commit index reported by the leader. A lower value than before is ignored, because the leader never reports an index
+    /// beyond the end of this follower's log.
+    /// </param>
     /// <param name="applied">The locally applied index.</param>
     /// <param name="at">A <see cref="Stopwatch"/> timestamp.</param>
     public void RecordCommit(LogIndex commit, LogIndex applied, long at)

@@ -3,8 +3,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Opens the state store in the background at startup, because loading a large state is the slowest step. The first session
-/// becomes the owner of the store. A startup step that may replace the state must close the preloaded store first.
+/// Opens the state store in the background at startup, because loading a large state is the slowest step. The node takes over the
+/// store when it connects to its cluster. A startup step that may replace the state must close the store first.
 /// </summary>
 internal sealed class StatePreloader : IAsyncDisposable
 {

@@ -26,7 +26,6 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     private FileStream? _incoming;
     private (LogPosition Position, long Id, long Size) _incomingKey;
 
-    /// <summary>Creates the state machine.</summary>
     /// <param name="store">The state store, which the caller owns.</param>
     /// <param name="tail">The buffer that receives the applied log entries, from which observers are served.</param>
     /// <param name="folder">Directory for snapshots being transferred. Temporary files from an earlier process are
@@ -180,7 +179,8 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     private string IncomingPath => Path.Combine(_folder, "incoming.db");
 
     /// <summary>
-    /// Matches temporary snapshot files, including those created by <see cref="PullSnapshotCache"/> and by the user API.
+    /// Matches the names of all temporary snapshot files, including those of <see cref="PullSnapshotCache"/> and those saved
+    /// through the API.
     /// </summary>
     [GeneratedRegex(@"^((outgoing|pull)-[0-9a-f]+|save-[0-9a-f]{32}|incoming|received)\.db(\.tmp|-(wal|shm|journal))?$")]
     private static partial Regex TemporarySnapshotName();

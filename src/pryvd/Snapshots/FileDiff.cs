@@ -10,7 +10,7 @@ namespace Pryvd.Snapshots;
 /// <param name="known">The file's entry in the previous manifest, or null.</param>
 /// <param name="copied">The block hashes of the destination file, which already has the correct length.</param>
 /// <param name="suspects">
-/// The blocks that may differ from <paramref name="known"/>, or null if all blocks must be compared.
+/// The blocks that may have changed since the previous scan (<paramref name="known"/>), or null if all blocks must be compared.
 /// </param>
 /// <param name="emit">Receives the changes. Called from several threads.</param>
 internal sealed class FileDiff(
@@ -31,7 +31,7 @@ internal sealed class FileDiff(
     /// <summary>POSIX_FADV_RANDOM, which turns off read-ahead.</summary>
     private const int RandomAccessAdvice = 1;
 
-    /// <summary>Compares the file and emits the changes.</summary>
+    /// <summary>Compares the source file with the destination file and emits the differences.</summary>
     /// <returns>The file's block hashes. The destination file has the same hashes once the changes are applied.</returns>
     public ulong[]?[] Run(int threads, CancellationToken cancel)
     {
@@ -120,8 +120,8 @@ internal sealed class FileDiff(
     }
 
     /// <summary>
-    /// Reads consecutive blocks of the file and compares them with the destination. Emits one change for each contiguous range
-    /// that differs. The change either writes data or fills the range with zeros.
+    /// Compares consecutive blocks of the file with the destination. For each range that differs, emits a change that writes data
+    /// or zeros.
     /// </summary>
     private void CompareBlocks(long chunkStart, int first, int end, ulong[] hashes, ulong[]? there)
     {

@@ -17,8 +17,8 @@ internal sealed class FlushTimes
 
     public static long NowNanos() => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
 
-    /// <summary>Flushes the folder's file system unless this object has already done so.</summary>
-    /// <returns>The time before which change times can be trusted, in nanoseconds.</returns>
+    /// <summary>Flushes the folder's file system, at most once per file system.</summary>
+    /// <returns>A cutoff time in nanoseconds. File change times (ctime) before the cutoff can be trusted.</returns>
     /// <exception cref="IOException">The flush failed.</exception>
     public long Flush(DiskFolder folder, uint device)
     {
@@ -41,7 +41,9 @@ internal sealed class FlushTimes
         }
     }
 
-    /// <summary>Like <see cref="Flush"/>, but never flushes. Returns 0 for a file system that was not flushed.</summary>
+    /// <summary>
+    /// Returns the result of the last <see cref="Flush"/> for this device without flushing again, or 0 if there was none.
+    /// </summary>
     public long Find(uint device)
     {
         lock (_lock)

@@ -9,6 +9,9 @@ internal interface IBlockTracker
     /// <param name="known">
     /// The file's entry in the previous manifest, or null. If the file was renamed, the entry has the old name.
     /// </param>
-    /// <returns>The blocks that may differ from <paramref name="known"/>, or null if any block may.</returns>
+    /// <returns>
+    /// The blocks that may have changed since the previous scan (<paramref name="known"/>), or null if all blocks must be
+    /// compared.
+    /// </returns>
     BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known);
 }

@@ -10,12 +10,10 @@ internal enum ManifestDetail
     /// <summary>Includes file names, contents and links, which every file system preserves exactly.</summary>
     Content,
 
-    /// <summary>
-    /// Includes the file metadata in addition to names, contents and links. Nodes exchange manifests in this form.
-    /// </summary>
+    /// <summary>Lists file names, contents, links and metadata. This is the form that nodes send to each other.</summary>
     Portable,
 
-    /// <summary>Also includes inode numbers and change times, which are valid only on this node.</summary>
+    /// <summary>The full file list, including inode numbers and ctimes, which are valid only on this node.</summary>
     Local,
 }
 

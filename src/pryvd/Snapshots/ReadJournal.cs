@@ -17,9 +17,7 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
     private long _flushedAt;
     private bool _hasFailed;
 
-    /// <summary>
-    /// Returns the manifest extended with the files recorded in this journal, or null if the journal has no files.
-    /// </summary>
+    /// <summary>Returns the manifest with the files from this journal added, or null if the journal is empty.</summary>
     public TreeEntry? Replay(TreeEntry manifest)
     {
         var files = new List<(string[] Names, TreeEntry Entry)>();
@@ -33,15 +31,13 @@ internal sealed class ReadJournal(string file, string bootId) : IDisposable
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or FormatException)
         {
-            // The journal is missing, or its end has been reached. Use the entries that were read so far.
+            // The file is missing or was read to its end. Use the entries read so far.
         }
 
         return files.Count == 0 ? null : Merge(manifest, files, depth: 0);
     }
 
-    /// <summary>
-    /// Records in the journal that a file has been read. The first call replaces the journal of the previous transfer.
-    /// </summary>
+    /// <summary>Records that a file has been read. The first call discards the previous transfer's records.</summary>
     public void Add(string path, TreeEntry entry)
     {
         try

@@ -15,18 +15,20 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     /// <summary>Minimum size of a file whose changed blocks are tracked. Smaller files are read completely.</summary>
     public const long MinFileBytes = 4 << 20;
 
-    /// <summary>A clone's length is a multiple of this size, which is the largest block size of any file system.</summary>
+    /// <summary>
+    /// The length of a cloned file range must be a multiple of this, the largest block size of any file system.
+    /// </summary>
     private const long Alignment = 64 << 10;
 
     /// <summary>
-    /// The file ranges that were read while the instance was paused, and were therefore not updated in the reflink clone. Null
-    /// means the whole file.
+    /// The byte ranges in which each reflink clone is out of date, because clones are not updated while the instance is paused.
+    /// Null means the whole file.
     /// </summary>
     private readonly List<(string Clone, List<ByteRange>? Ranges)> _outdated = [];
 
     /// <summary>
-    /// Whether the instance whose files are being copied is paused. During a pause, files are compared with their reflink clones,
-    /// but the clones are not updated. Call <see cref="ForgetOutdated"/> after the pause.
+    /// True while the instance being copied is paused. The reference copies (reflinks) used to detect changes are then read but
+    /// not updated. Call <see cref="ForgetOutdated"/> after the pause.
     /// </summary>
     public bool IsPaused { get; set; }
 
@@ -55,8 +57,8 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     }
 
     /// <summary>
-    /// Removes outdated blocks from the reflink clones. A block is outdated if it was read while the instance was paused, because
-    /// clones are not updated during a pause.
+    /// Removes outdated blocks from the reference copies (reflinks) that are used to detect changes. These copies are not updated
+    /// while the instance is paused, so the blocks read during a pause are outdated.
     /// </summary>
     public void ForgetOutdated()
     {

@@ -22,8 +22,8 @@ internal static class Reflinks
     private const long FlushFirst = 1;
 
     /// <summary>
-    /// The extent flags LAST, MERGED and SHARED, which do not affect the comparison. With any other flag, such as for compressed,
-    /// inline or unwritten data, equal disk addresses do not prove equal content.
+    /// The FIEMAP extent flags that can be ignored: LAST, MERGED and SHARED. With any other flag (compressed, inline, unwritten),
+    /// equal disk addresses do not prove equal content.
     /// </summary>
     private const uint HarmlessFlags = 0x1 | 0x1000 | 0x2000;
 

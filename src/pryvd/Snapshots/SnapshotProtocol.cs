@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Pryvd.Snapshots;
 
 /// <summary>
-/// Control messages that the sender writes in addition to file changes (<see cref="ChangeKind"/>). The sender's first message is
-/// a keep-alive. The receiver's first message is the digest of its manifest.
+/// Control messages in a snapshot transfer, sent alongside the file changes (<see cref="ChangeKind"/>). The sender starts with a
+/// keep-alive, and the receiver starts with a hash of its file list.
 /// </summary>
 internal enum Signal : byte
 {
@@ -50,8 +50,7 @@ internal sealed class MessageWriter(Stream output) : IDisposable
     private long _previousWriteAt = Stopwatch.GetTimestamp();
 
     /// <summary>
-    /// How much longer the data written so far should have taken at the rate limit. The sender sleeps when this value grows too
-    /// large.
+    /// How far the writes so far are ahead of the rate limit. The sender sleeps when this value grows too large.
     /// </summary>
     private TimeSpan _lead;
 

@@ -1,10 +1,10 @@
 namespace Pryvd.Snapshots;
 
 /// <summary>Receives a snapshot from a <see cref="SnapshotSender"/> and verifies the result.</summary>
-/// <param name="present">The existing local folder on which the sender's changes are based.</param>
+/// <param name="present">The existing local folder that the sender's changes apply to.</param>
 /// <param name="openTarget">
-/// Returns the folder to modify: either <paramref name="present"/> or a folder with equal content. Called before the first change
-/// is applied. Not called if nothing has changed.
+/// Returns the folder to modify: <paramref name="present"/> or an identical copy. Called once before the first change, and not at
+/// all if nothing has changed.
 /// </param>
 internal sealed class SnapshotReceiver(TreeReplica present, Func<TreeReplica> openTarget)
 {
@@ -13,7 +13,7 @@ internal sealed class SnapshotReceiver(TreeReplica present, Func<TreeReplica> op
     private TreeReplica? _target;
 
     /// <summary>Receives the snapshot without flushing it to disk.</summary>
-    /// <param name="input">Data from the sender.</param>
+    /// <param name="input">The stream from the sending node.</param>
     /// <param name="output">Data to the sender.</param>
     /// <returns>When the snapshot was taken.</returns>
     /// <exception cref="IOException">The received snapshot is incomplete.</exception>

@@ -16,9 +16,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private const int BytesPerChange = 300;
 
     /// <summary>
-    /// Files modified within this time before a Btrfs snapshot are compared again in the next snapshot. If the instance is not
-    /// paused, a snapshot can be taken in the middle of a write. It then has the file's new change time but only part of the new
-    /// data.
+    /// A Btrfs snapshot of a running instance can catch a file in the middle of a write, with its new change time but only part
+    /// of the new data. Files modified within this time before a snapshot are therefore compared again in the next one.
     /// </summary>
     private const long SubvolumeMarginNanos = 60_000_000_000;
 
@@ -31,10 +30,10 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly ReadJournal _journal = new(state.JournalFile, bootId);
 
-    /// <summary>The manifest of the source folder as of the last copy pass.</summary>
+    /// <summary>The manifest of the source folder at the time of the last copy pass.</summary>
     private TreeEntry _known = Manifests.Empty;
 
-    /// <summary>The manifest that the receiver's folder will have after applying all changes sent so far.</summary>
+    /// <summary>The files that the receiver will have once it has applied all changes sent so far.</summary>
     private TreeEntry _copy = Manifests.Empty;
 
     /// <summary>
@@ -48,8 +47,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     public long BytesPerSecond { get; init; }
 
     /// <summary>
-    /// Whether this is the last time the folder is copied and no process writes to it any more. If so, the folder is not flushed
-    /// to disk first.
+    /// Whether this is the final copy, made after all processes have stopped writing to the folder. If so, the folder is not
+    /// flushed to disk first.
     /// </summary>
     public bool IsFinal { get; init; }
 
@@ -59,7 +58,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private long ElapsedMs => (long)Stopwatch.GetElapsedTime(_startedAt).TotalMilliseconds;
 
     /// <param name="input">Data from the receiver.</param>
-    /// <param name="output">Data to the receiver.</param>
+    /// <param name="output">The stream to the receiving node.</param>
     /// <exception cref="IOException">No snapshot was sent.</exception>
     public void Run(Stream input, Stream output)
     {

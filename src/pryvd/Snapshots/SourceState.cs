@@ -6,11 +6,10 @@ namespace Pryvd.Snapshots;
 /// Cached information about the last snapshot of a folder, which speeds up the next snapshot. If the cache is missing, the next
 /// snapshot only has to read more data.
 /// </summary>
-/// <param name="ManifestFile">The manifest of the last snapshot. Its folder must exist.</param>
+/// <param name="ManifestFile">Path of the file list of the last snapshot. Its folder must exist.</param>
 /// <param name="References">
-/// The folder that stores the previous file contents, against which changes are detected. It holds either the last Btrfs snapshot
-/// or reflink clones of large files, and is on the same file system as the source. Its content uses disk space, because
-/// overwritten blocks stay allocated.
+/// The folder with the previous file contents, used to detect changes. It holds a Btrfs snapshot or reflink clones of large
+/// files, on the same file system as the source. It uses disk space, because overwritten blocks stay allocated.
 /// </param>
 internal sealed record SourceState(string ManifestFile, string References)
 {
@@ -30,14 +29,14 @@ internal sealed record SourceState(string ManifestFile, string References)
     public string CurrentSnapshot => $"{References}/current";
 
     /// <summary>
-    /// Path of a file that stores a manifest id. That manifest describes the Btrfs snapshot or file clones that are kept for
-    /// change detection. The file is absent while the snapshot or clones are being modified.
+    /// To detect changes, a Btrfs snapshot or file clones are kept from the last transfer. This file stores the id of the
+    /// manifest that describes them. It is absent while they are being modified.
     /// </summary>
     private string OwnerFile => $"{References}/manifest-id";
 
     /// <summary>
-    /// When the Btrfs snapshot or file clones that are kept for change detection were last updated. If they are invalid, the
-    /// result is a date far in the past.
+    /// When the Btrfs snapshot or file clones that are used to detect changes were last updated. A date far in the past if they
+    /// are invalid.
     /// </summary>
     public DateTime ReferencesUpdatedAt => File.GetLastWriteTimeUtc(OwnerFile);
 
@@ -47,12 +46,12 @@ internal sealed record SourceState(string ManifestFile, string References)
         return disk.AvailableFreeSpace >= disk.TotalSize * MinFreeFraction;
     }
 
-    /// <summary>Locks the cached snapshot state. Returns null if another process holds the lock.</summary>
+    /// <summary>Locks the files kept from the last snapshot. Returns null if another process holds the lock.</summary>
     public LockFile? TryLock() => LockFile.TryAcquire($"{ManifestFile}.lock", out _);
 
     /// <summary>
-    /// Prepares to modify the Btrfs snapshot or file clones that are kept for change detection, and marks them as invalid until
-    /// the next save. Deletes them if they do not match the given manifest.
+    /// Call this before modifying the Btrfs snapshot or file clones that are used to detect changes. They count as invalid until
+    /// the next save. If they do not match the given manifest, they are deleted.
     /// </summary>
     public void OpenReferences(string? manifestId)
     {
@@ -66,8 +65,7 @@ internal sealed record SourceState(string ManifestFile, string References)
     }
 
     /// <summary>
-    /// Saves the manifest. Also records that the manifest describes the Btrfs snapshot or file clones that are kept for change
-    /// detection.
+    /// Saves the file list, and records that it matches the Btrfs snapshot or reflink copies kept for detecting changes.
     /// </summary>
     public void Save(TreeEntry manifest, string bootId)
     {

@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Snapshots;
 
 /// <summary>Finds the changed blocks of large files in a Btrfs snapshot by comparing it with the previous snapshot.</summary>
-/// <param name="previous">The snapshot that the previous manifest describes.</param>
+/// <param name="previous">The previous Btrfs snapshot, to compare against.</param>
 internal sealed class SubvolumeTracker(DiskFolder previous) : IBlockTracker
 {
     /// <summary>Minimum size of a file whose changed blocks are tracked. Smaller files are read completely.</summary>

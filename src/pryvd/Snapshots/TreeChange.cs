@@ -7,15 +7,15 @@ internal enum ChangeKind : byte
     Remove = 1,
 
     /// <summary>
-    /// Replaces a file or folder with a new, empty one. In this kind of change, the Offset field holds the file type, Length
-    /// holds the device number, and Text holds the target of a symbolic link.
+    /// Replaces a file or folder with a new, empty one. Offset holds the file type, Length the device number, and Text the target
+    /// of a symbolic link.
     /// </summary>
     Create = 2,
 
-    /// <summary>Replaces the directory entry with a hard link. The change's text field holds the link target.</summary>
+    /// <summary>Replaces the file with a hard link. The text of the change is the link's target.</summary>
     Link = 3,
 
-    /// <summary>Renames a file to this path, within the same folder. The change's text field holds the old name.</summary>
+    /// <summary>Renames a file within its folder. The path is the new name, and the Text field is the old name.</summary>
     Rename = 4,
 
     Resize = 5,

@@ -1,10 +1,10 @@
 namespace Pryvd.Snapshots;
 
 /// <summary>The result of one scan that compares a source folder with its destination.</summary>
-/// <param name="Manifest">Describes the files as they were read. The destination matches it once the changes are applied.</param>
+/// <param name="Manifest">The list of files as they were read. The destination matches it once the changes are applied.</param>
 /// <param name="IsQuiet">
-/// Whether no file changed since the previous scan. If so, the manifest describes a consistent snapshot as of the start of this
-/// scan, even if the instance was not paused.
+/// Whether no file changed since the previous scan. If so, the result is a consistent snapshot as of the start of this scan, even
+/// without pausing the instance.
 /// </param>
 internal sealed record PassResult(TreeEntry Manifest, bool IsQuiet);
 
@@ -13,7 +13,9 @@ internal sealed record PassResult(TreeEntry Manifest, bool IsQuiet);
 /// scan. The next scan finds any changes that were missed.
 /// </summary>
 /// <param name="emit">Receives the changes one at a time, in the order in which they must be applied.</param>
-/// <param name="settledBefore">See <see cref="TreeScanner"/>.</param>
+/// <param name="settledBefore">
+/// Returns the cutoff time before which file change times (ctime) can be trusted. See <see cref="TreeScanner"/>.
+/// </param>
 internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, long> settledBefore, CancellationToken cancel)
 {
     private readonly Lock _emitLock = new();
@@ -98,8 +100,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             }
         }
 
-        // If a file or subfolder vanished during the scan, do not trust this folder's change time. The file may only seem to be
-        // gone because a parent folder was renamed. It can then reappear without any update to this folder's change time.
+        // If a child vanished during the scan, do not record this folder's ctime. The child may only seem gone because a parent
+        // folder was renamed, and could reappear without changing the ctime.
         var result = found.Entry with
         {
             Children = [.. entries],
@@ -109,8 +111,8 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     }
 
     /// <summary>
-    /// Returns the matching destination entry for each source entry, and deletes unmatched destination entries. If a file was
-    /// renamed within the folder, it is renamed at the destination too, and is compared with the entry for its old name.
+    /// Pairs each source file with its destination file, and deletes destination files that have no source. A file that was
+    /// renamed within the folder is renamed at the destination too, and compared under its old name.
     /// </summary>
     private TreeEntry?[] Match(string path, ScannedEntry[] children, TreeEntry? known, TreeEntry[] copies)
     {

@@ -30,8 +30,8 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     public ulong Inode { get; init; }
 
     /// <summary>
-    /// The change time (ctime) in nanoseconds, or 0 if it cannot be trusted. The time is untrusted if the file was read right
-    /// after a change, because a second change might get the same ctime.
+    /// The change time (ctime) in nanoseconds. 0 if the file was read right after a change, because a second change might get the
+    /// same ctime.
     /// </summary>
     public long Changed { get; init; }
 

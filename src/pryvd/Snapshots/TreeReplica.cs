@@ -1,9 +1,9 @@
 namespace Pryvd.Snapshots;
 
-/// <summary>A destination folder for snapshots, together with its manifest. Only this process writes to the folder.</summary>
+/// <summary>A folder that receives snapshots, with a list of its files. Only this process writes to the folder.</summary>
 internal sealed class TreeReplica : IDisposable
 {
-    /// <summary>A duration longer than one tick of the kernel's file timestamp clock.</summary>
+    /// <summary>20 ms, which is longer than the resolution of the kernel's file timestamps.</summary>
     private const long ClockTickNanos = 20_000_000;
 
     private readonly string? _manifestFile;
@@ -38,7 +38,9 @@ internal sealed class TreeReplica : IDisposable
         _ = new TreeDiff(Apply, (_, _) => 0, CancellationToken.None).Run(root, newer.Manifest, Manifest);
     }
 
-    /// <summary>Updates and saves the manifest. The blocks that were written are read back from the file system.</summary>
+    /// <summary>
+    /// Scans the folder, then updates and saves its manifest. Blocks that were just written are read back from the file system.
+    /// </summary>
     public void Scan() => Scan(FlushTimes.NowNanos());
 
     /// <summary>Deletes the saved manifest, so that all files are read again.</summary>

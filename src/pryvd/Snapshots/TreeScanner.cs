@@ -1,10 +1,9 @@
 namespace Pryvd.Snapshots;
 
-/// <summary>The scan result for one path.</summary>
-/// <param name="Known">The entry in the previous manifest, or null.</param>
+/// <param name="Known">The file or folder as recorded by the previous scan, or null.</param>
 /// <param name="Entry">
-/// The current description of the file or folder. If nothing has changed, this is the same object as <paramref name="Known"/>.
-/// Otherwise it has no block hashes and no children.
+/// The file or folder as it is now. If unchanged, this is the same object as <paramref name="Known"/>. If changed, its block
+/// hashes and children are not filled in.
 /// </param>
 /// <param name="Stat">The file's metadata. Null if the path and everything below it are unchanged and have no hard links.</param>
 /// <param name="Children">The folder's entries, if <paramref name="Stat"/> is set.</param>
@@ -17,8 +16,10 @@ internal readonly record struct ScannedEntry(TreeEntry? Known, TreeEntry Entry, 
 /// Finds the files and folders that changed since a manifest was created, by comparing inodes and change times. Reads no file
 /// contents, and lists only changed folders.
 /// </summary>
-/// <param name="settledBefore">Returns a cutoff time in nanoseconds. Change times before the cutoff are trusted, because any
-/// later write would update them.</param>
+/// <param name="settledBefore">
+/// Returns a cutoff time in nanoseconds. A file's change time (ctime) is trusted only if it is before the cutoff, because any
+/// later write is then sure to update it.
+/// </param>
 internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, int threads, CancellationToken cancel)
 {
     /// <summary>Beyond this nesting depth, only large folders are scanned in parallel. This limits stack usage.</summary>
@@ -92,8 +93,8 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
             return new ScannedEntry(known, Describe(folder, name, stat, limit), stat, null);
         }
 
-        // Report a file with several hard links even if it is unchanged. The manifest stores the content under the first link
-        // found, and that may now be a different link.
+        // Report a file with several hard links even if it is unchanged. Its content is listed under the first link found, which
+        // may now be a different one.
         return stat.Links > 1 ? new ScannedEntry(known, known, stat, null) : ScannedEntry.Unchanged(known);
     }
 

@@ -11,13 +11,10 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
     /// <summary>The keys that give a file's content, either as a template or as literal text.</summary>
     private static readonly string[] FileContentKeys = ["template", "text"];
 
-    /// <summary>
-    /// Name of the service (part) within the component that the document describes. Empty if the document describes a whole
-    /// component.
-    /// </summary>
+    /// <summary>The name of the single service that the document describes. Empty if it describes a whole component.</summary>
     public string Part { get; private init; } = "";
 
-    /// <summary>The ports of the parent component that belong to this service (part).</summary>
+    /// <summary>The component's ports that belong to this one service.</summary>
     private IReadOnlyList<PortSpec> PortsOfPart { get; init; } = [];
 
     public IReadOnlyList<SpecBuilder> Parts() =>
@@ -30,13 +27,12 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
                 }),
         ];
 
-    /// <summary>Builds the spec.</summary>
     /// <param name="artifact">
     /// The artifact (uploaded program or image) that the document references, or null if there is none.
     /// </param>
     /// <param name="image">Id of the image in the artifact, or null if the artifact is not an image.</param>
     /// <param name="stopSignal">The image's stop signal; empty for the default.</param>
-    /// <param name="parts">The specs of the component's services (parts), built from <see cref="Parts"/>.</param>
+    /// <param name="parts">The specs of the component's services, built from <see cref="Parts"/>.</param>
     public ComponentSpec Build(
         ArtifactRef? artifact,
         string? image = null,

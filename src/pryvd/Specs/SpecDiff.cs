@@ -79,8 +79,8 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
     }
 
     /// <summary>
-    /// Shows the setting `run: once` as it is written in the component file. Internally that setting is stored as a health check,
-    /// so the fields of that check are removed from the list.
+    /// Shows `run: once` as it is written in the component file. Internally this setting is stored as a health check, so that
+    /// check's fields are hidden.
     /// </summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
@@ -94,10 +94,7 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         }
     }
 
-    /// <summary>
-    /// Removes the artifact fields from the displayed fields if the artifact is a container image. The image id already
-    /// identifies the content.
-    /// </summary>
+    /// <summary>For a container image, hides the artifact fields, because the image id already identifies the content.</summary>
     private static void ShowImage(SortedDictionary<string, string> fields)
     {
         if (fields.ContainsKey("image.id"))

@@ -240,8 +240,8 @@ public static class SpecFiles
     }
 
     /// <summary>
-    /// If the document has a 'parts' section, returns the first top-level key that should be inside one of that section's
-    /// entries.
+    /// Returns the first top-level key that belongs under an entry of 'parts' instead. Returns null if there is none, or the
+    /// document has no 'parts'.
     /// </summary>
     private static YamlText? FindMisplacedKey(YamlMap document) =>
         document.Find("parts") is null
@@ -349,12 +349,11 @@ public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "",
 public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "")
 {
     /// <summary>
-    /// Prefix for the name of a bundle (a folder uploaded to the cluster). The prefix distinguishes the bundle from an artifact
-    /// or image with the same path.
+    /// A name prefix that marks an uploaded folder, to distinguish it from an artifact or image with the same path.
     /// </summary>
     public const string BundlePrefix = "bundle:";
 
-    /// <summary>The path of the bundle (a folder uploaded to the cluster), or null if this reference is not a bundle.</summary>
+    /// <summary>The path of the folder to upload to the cluster, or null if this reference is not such a folder.</summary>
     public string? BundlePath => Name.StartsWith(BundlePrefix, StringComparison.Ordinal) ? Name[BundlePrefix.Length..] : null;
 }
 

@@ -10,8 +10,8 @@ namespace Pryvd.Specs;
 public static class TemplateVariables
 {
     /// <summary>
-    /// Returns the keys of the required variables, as written in the templates. A key such as <c>var.limits.users</c> may also
-    /// refer to an entry of a map variable named <c>limits</c>.
+    /// Returns the variables that the templates require, as written there. A name such as <c>var.limits.users</c> may also mean
+    /// an entry of the map variable <c>limits</c>.
     /// </summary>
     public static IReadOnlyList<string> RequiredBy(ComponentSpec spec) =>
         [

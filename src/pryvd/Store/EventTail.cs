@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// An immutable list of the newest events, which may not be on disk yet. Appending returns a new list that shares its array with
-/// the old list. For that reason, never append to a list that has already been appended to.
+/// An immutable list of the newest events, which may not be on disk yet. Append to each list only once, because the new list
+/// shares its array with the old one.
 /// </summary>
 internal readonly struct EventTail
 {
@@ -18,7 +18,7 @@ internal readonly struct EventTail
     private EventTail(LogIndex onDisk, Event[]? items, int from, int to) =>
         (OnDisk, _items, _from, _to) = (onDisk, items, from, to);
 
-    /// <summary>Events up to this log index are on disk and are not in this list.</summary>
+    /// <summary>Events up to this log index have been written to disk and are no longer held in this list.</summary>
     public LogIndex OnDisk { get; }
 
     /// <summary>The events, oldest first.</summary>

@@ -154,8 +154,8 @@ public sealed class LocalStore : IDisposable
     }
 
     /// <summary>
-    /// Runs a database action. If SQLite cannot create an auxiliary file, the disk may be out of inodes. This method then frees
-    /// an inode by deleting one of the placeholder files that pryvd uses to reserve disk space, and retries.
+    /// Runs a database action. If SQLite cannot create an auxiliary file, the disk may be out of inodes. In that case, deletes
+    /// one of pryvd's spare files to free an inode, and retries.
     /// </summary>
     private static T Guarded<T>(string path, Func<T> action)
     {

@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Tracks the oldest request id whose reply may not be on disk yet. Requests are tracked in two groups instead of individually. A
-/// request counts as pending until the replies of its whole group are on disk.
+/// Tracks the oldest request whose reply may not be on disk yet. Requests are tracked in two batches, and each counts as pending
+/// until its whole batch is on disk.
 /// </summary>
 internal sealed class OldestPendingRequest
 {
@@ -17,7 +17,7 @@ internal sealed class OldestPendingRequest
     public void Added(RequestId request, LogIndex at) =>
         _later = new Batch(_later.Oldest is { } oldest && oldest.CompareTo(request) <= 0 ? oldest : request, at);
 
-    /// <summary>Returns the oldest id that may still be pending, or null.</summary>
+    /// <summary>Returns the oldest request id whose reply may not be on disk yet, or null.</summary>
     /// <param name="written">The log index up to which the state's rows are on disk.</param>
     public RequestId? After(LogIndex written)
     {

@@ -7,8 +7,10 @@ namespace Pryvd.Store;
 /// <param name="maxCached">
 /// Maximum number of rows in memory. Further rows are read from disk on demand, and no commands are applied during that read.
 /// </param>
-/// <param name="isAppendOnly">Whether each new row sorts after all others. If true, new rows are cached too, so disk reads stop
-/// once all older rows are loaded.</param>
+/// <param name="isAppendOnly">
+/// Whether each new row sorts after all others. If so, new rows are cached too, and no disk reads are needed once all older rows
+/// are loaded.
+/// </param>
 /// <param name="readPage">
 /// Returns up to <see cref="PageSize"/> rows, in order, after the given row. Passing the type's default value returns the first
 /// page.
@@ -24,14 +26,12 @@ internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T
 
     private readonly List<T> _cached = [];
 
-    /// <summary>
-    /// Index of the oldest row in the cache list that still exists. The list entries before it are deleted rows.
-    /// </summary>
+    /// <summary>Index of the first valid row in the cache list. The rows before it have been deleted.</summary>
     private int _first;
 
     /// <summary>
-    /// The cache list holds the table's oldest rows followed by its newest rows, and this is the index at which the newest rows
-    /// start. Unless the whole table is cached, the rows between these two groups exist only on disk.
+    /// The cache holds the table's oldest rows, then its newest rows. This is the index where the newest rows start. Any rows in
+    /// between exist only on disk.
     /// </summary>
     private int _gap;
     private T _lastBeforeGap;

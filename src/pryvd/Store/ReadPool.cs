@@ -61,7 +61,7 @@ internal sealed class ReadPool(string firstPath) : IDisposable
         Drain();
     }
 
-    /// <summary>Returns false if the read failed because the file was replaced.</summary>
+    /// <summary>Reads from the database. Returns false if the read failed because the database file was replaced.</summary>
     private bool TryUse<T>(string path, Func<Database, T> read, out T found)
     {
         Database? database = null;

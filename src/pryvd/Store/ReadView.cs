@@ -31,10 +31,7 @@ public sealed class ReadView
     /// <summary>Cluster, nodes, variables, tokens and settings, held in memory.</summary>
     public ClusterState State => _published.State;
 
-    /// <summary>
-    /// The event position just after the last event in this view. A watch that starts at this position neither misses nor repeats
-    /// an event.
-    /// </summary>
+    /// <summary>The position just after the latest event. A watch that starts here neither misses nor repeats an event.</summary>
     public EventPosition Now => EventPosition.EndOf(State.Cluster?.Epoch ?? Epoch.First, Position.Index);
 
     /// <summary>Whether events after the position have already been pruned, so that resuming from it would leave a gap.</summary>
@@ -109,9 +106,8 @@ public sealed class ReadView
         NodeHistoryOnDisk(node).Where(item => item.Index <= Position.Index).ToList();
 
     /// <summary>
-    /// Resolves the variables that apply to a component on a node. Some variables apply to a group of nodes, so the node's group
-    /// is looked up by the node name. If no active node has that name, the group is taken from the record that registered the
-    /// node in advance (commissioning).
+    /// Returns the variables that apply to a component on a node, including those of the node's group. If no active node has this
+    /// name, uses the group that was registered for the name in advance.
     /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
@@ -201,7 +197,7 @@ public sealed class ReadView
     private bool IsRetainedMatch(Event item, string subjectPrefix) =>
         item.Position > State.EventsPrunedTo && item.About.StartsWith(subjectPrefix);
 
-    /// <summary>Reads the older events of this view, which are on disk but no longer in memory.</summary>
+    /// <summary>Reads older events from disk, because they are no longer in memory.</summary>
     private List<Event> EventsOnDisk(string direction, EventPosition after, string subjectPrefix, int limit) =>
         _store.ReadRows(database =>
         {
@@ -229,8 +225,7 @@ public sealed class ReadView
         _store.Flush();
         return _store.ReadRows(database =>
         {
-            // Each key is the node id, a colon and a number. In ASCII the semicolon follows the colon, so the node id plus a
-            // semicolon is the upper bound of the node's keys.
+            // Keys have the form NODE:NUMBER. In ASCII, ';' follows ':', so all of a node's keys sort before "NODE;".
             using var rows = database.PrepareOnce(
                 "SELECT key, value FROM node_history WHERE key > ?1 AND key < ?2 ORDER BY key DESC"
             );

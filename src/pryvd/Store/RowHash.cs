@@ -4,9 +4,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>
-/// The XXH128 hash of a row's value, seeded with its table and key, so that a difference in any of the three changes the hash.
-/// </summary>
+/// <summary>The XXH128 hash of a row's table, key and value.</summary>
 internal static class RowHash
 {
     /// <summary>

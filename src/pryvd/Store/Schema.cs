@@ -16,8 +16,8 @@ internal static class Schema
     public const int Version = 2;
 
     /// <summary>
-    /// SQL expression for the object that an event refers to, such as a node or variable. For an event about a variable, the
-    /// variable's name is extracted from the key of the variable's history row (<see cref="EventRow"/>).
+    /// SQL expression for the object that an event is about, such as a node or a variable. For a variable, the name is parsed
+    /// from the row key that the event references (<see cref="EventRow"/>).
     /// </summary>
     public const string EventSubject =
         "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), "
@@ -143,7 +143,7 @@ internal static class Schema
 
     /// <summary>
     /// Creates the error for a database written by a newer pryvd release. The message names the newest release that any node
-    /// runs. This information can still be read, because it is stored in fields whose format is the same in all releases.
+    /// runs, which is stored in a format that all releases can read.
     /// </summary>
     private static StoreException NewerVersionError(Database database, string reason)
     {

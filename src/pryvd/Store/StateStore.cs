@@ -43,7 +43,7 @@ public sealed class StateStore : IDisposable
     public LogPosition Position => RequireHealthy().StoreProgress.Position;
 
     /// <summary>
-    /// The encoded Raft configuration from the last applied configuration entry. If no such entry was applied, the value passed
+    /// The encoded Raft membership from the last applied membership entry. Before the first such entry, this is the value passed
     /// to <see cref="SetInitialConfiguration"/>, or empty.
     /// </summary>
     public ReadOnlyMemory<byte> Configuration => RequireHealthy().StoreProgress.Configuration;
@@ -129,14 +129,14 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Completes when the nodes, the workloads or the network change, or the store fails. Get this task before reading the state.
-    /// Changes to variables, users and events do not complete it.
+    /// Completes when nodes, components or the network change, or the store fails. Variables, users and events do not count. Get
+    /// this task before reading the state.
     /// </summary>
     public Task WorkloadChanged => _running.Next;
 
     /// <summary>
-    /// Flushes the state to the database file and returns the log index up to which the state is durable. The Raft log may be
-    /// truncated up to this index. The index is lower than the applied index if a reader blocks the SQLite checkpoint.
+    /// Flushes the state to the database file. Returns the index up to which the Raft log may now be truncated. That is below the
+    /// applied index if a reader blocked the SQLite checkpoint.
     /// </summary>
     public LogIndex Checkpoint()
     {

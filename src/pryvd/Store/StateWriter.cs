@@ -71,8 +71,8 @@ internal sealed class StateWriter : IDisposable
         }
         catch (SqliteException failure)
         {
-            // Add the file name and the operation to the error here instead of in the caller. Another thread that waits for these
-            // rows may be the first to report the error and stop the daemon.
+            // Add the file name and operation here, not in the caller. Another thread that waits for these rows may be the first
+            // to report the error and stop the daemon.
             throw StoreException.Failed(_writer.Path, "writing rows", failure);
         }
     }

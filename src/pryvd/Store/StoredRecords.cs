@@ -26,7 +26,6 @@ internal sealed class StoredRecords : IRecords
     private readonly OldestRowCache<RequestId> _requests;
     private readonly OldestPendingRequest _oldestPending = new();
 
-    /// <summary>Creates the reader.</summary>
     /// <param name="database">A dedicated connection for the thread that applies log entries.</param>
     public StoredRecords(Database database, WriteBehind pending, long eventCount)
     {
@@ -96,7 +95,8 @@ internal sealed class StoredRecords : IRecords
     }
 
     /// <summary>
-    /// Updates the caches for one changed row. <see cref="StatePruner"/> always deletes the oldest events and replies first.
+    /// Updates the caches for one changed row. Relies on <see cref="StatePruner"/> always deleting the oldest events and replies
+    /// first.
     /// </summary>
     private void Changed(in RowChange change)
     {
@@ -140,7 +140,7 @@ internal sealed class StoredRecords : IRecords
     /// Reads a page of rows from disk. If rows that are not written yet may belong in the page, they are written first. That
     /// write is slow, and no commands are applied in the meantime.
     /// </summary>
-    /// <param name="isCompleteUpTo">Returns true if no pending row sorts before the given row.</param>
+    /// <param name="isCompleteUpTo">Returns true if no row that is still unwritten sorts before the given row.</param>
     private List<T> Read<T>(Statement rows, string after, Func<Statement, T> read, Func<T, bool> isCompleteUpTo)
         where T : struct, IComparable<T>
     {

@@ -5,8 +5,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Reads the current users from this node's database. Users are not part of the in-memory state, so the result may be newer than
-/// a <see cref="ReadView"/> obtained earlier. The result is never older than that view.
+/// Reads the users from this node's database. They are not kept in memory, so a result may be newer than an earlier
+/// <see cref="ReadView"/>, but never older.
 /// </summary>
 public sealed class StoredUsers(StateStore store)
 {
@@ -17,7 +17,7 @@ public sealed class StoredUsers(StateStore store)
         "SELECT key, value FROM users WHERE key >= ?1 AND key <> ?2 AND key < ?3 AND (?4 < 0 OR json_extract(value, '$.home') = ?4) ORDER BY key LIMIT ?5";
 
     /// <summary>Returns null if the component has no such user.</summary>
-    /// <param name="key">The key of a <see cref="UserName"/>.</param>
+    /// <param name="key">The lookup key of the user's name; see <see cref="UserName"/>.</param>
     public User? Get(string component, string key)
     {
         var row = UserRow.Key(component, key);
@@ -65,8 +65,8 @@ public sealed class StoredUsers(StateStore store)
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
-            // Sort the removals by their log position instead of by row key. The earliest removals are summarized in one row
-            // without a user name, and that row's key sorts last.
+            // Sort by the time of removal, not by row key. The oldest removals are combined into one row without a user name, and
+            // its key would sort last.
             return ReadRemoved(rows)
                 .Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0)
                 .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)
@@ -77,7 +77,7 @@ public sealed class StoredUsers(StateStore store)
     /// <summary>
     /// Returns one record of the user's removal (a tombstone) for each instance that the user was removed from.
     /// </summary>
-    /// <param name="key">The key of a <see cref="UserName"/>.</param>
+    /// <param name="key">The lookup key of the user's name; see <see cref="UserName"/>.</param>
     public IReadOnlyList<UserTombstone> RemovalsOf(string component, string key)
     {
         store.TryFlush();
@@ -92,8 +92,8 @@ public sealed class StoredUsers(StateStore store)
     }
 
     /// <summary>
-    /// Returns the row keys of user tombstones created before the given time, up to a limit. Within each instance, the oldest
-    /// come first.
+    /// Returns the row keys of removed users' records that are older than the given time, up to a limit. Each instance's oldest
+    /// records come first.
     /// </summary>
     /// <param name="timeMs">The cutoff in cluster time.</param>
     public IReadOnlyList<string> RemovedBefore(long timeMs, int limit)

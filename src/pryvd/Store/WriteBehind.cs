@@ -122,7 +122,7 @@ internal sealed class WriteBehind : IDisposable
     /// Looks up the stored reply to a request in memory. Returns false if the caller must check the disk instead. All recent
     /// replies are in memory, so a recently created request id never needs a disk lookup.
     /// </summary>
-    /// <param name="found">The reply row, or null if there is no reply.</param>
+    /// <param name="found">The stored reply, or null if there is none.</param>
     public bool TryFindReply(Model.RequestId id, string key, out string? found)
     {
         found = null;
@@ -141,7 +141,7 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>Looks up a row among the pending writes. Returns false if the key has no pending change.</summary>
-    /// <param name="found">The row, or null if the row is being deleted.</param>
+    /// <param name="found">The row's value, or null if the row is being deleted.</param>
     public bool TryFind(Table table, string key, out string? found)
     {
         found = null;

@@ -12,11 +12,11 @@ namespace Pryvd.Web;
 /// Registers the methods of a gRPC service for the JSON API. Calls go through the same interceptors as in the gRPC server: audit
 /// logging and error mapping.
 /// </summary>
-/// <param name="methods">Receives the bound methods.</param>
+/// <param name="methods">The list to which the bound methods are added.</param>
 /// <param name="audit">
 /// The interceptor that writes the audit log. It is the outer interceptor, so that it also sees rejected calls.
 /// </param>
-/// <param name="errors">The inner interceptor, which maps exceptions to gRPC errors.</param>
+/// <param name="errors">The interceptor that converts exceptions to gRPC errors.</param>
 /// <param name="stopping">Ends streams when the daemon stops.</param>
 internal sealed class JsonServiceBinder(
     ServiceDescriptor service,

@@ -35,7 +35,7 @@ internal sealed class AlertRig
     }
 
     /// <summary>What the node of db/0 knows besides the state, if nothing is wrong.</summary>
-    public static LocalFacts HealthyFacts =>
+    public static LocalNodeState HealthyFacts =>
         new(
             new NodeId("id-n1"),
             new Pryv.V1.StatusReply
@@ -48,7 +48,7 @@ internal sealed class AlertRig
             new DiskTrust()
         );
 
-    public LocalFacts Facts { get; set; } = HealthyFacts;
+    public LocalNodeState Facts { get; set; } = HealthyFacts;
 
     /// <summary>The state without the incidents, which the rig keeps itself.</summary>
     public ClusterState Cluster { get; set; }

@@ -144,7 +144,7 @@ internal static class AlertSituations
     };
 
     /// <summary>For alerts that depend on what one node knows: a change of that knowledge, in addition to the state.</summary>
-    public static readonly Dictionary<string, Func<LocalFacts, LocalFacts>> Local = new()
+    public static readonly Dictionary<string, Func<LocalNodeState, LocalNodeState>> Local = new()
     {
         ["no_leader"] = Status(status => status.Quorum = false),
         ["leased_instances_stopped"] = Status(status => status.Quorum = false),
@@ -253,7 +253,7 @@ internal static class AlertSituations
     private static Func<PlanWorld, ClusterState> WithNetwork(Func<PlanWorld, ClusterState> situation) =>
         world => situation(world) with { Cluster = new NetworkWorld().State.Cluster };
 
-    private static Func<LocalFacts, LocalFacts> Status(Action<Pryv.V1.StatusReply> change) =>
+    private static Func<LocalNodeState, LocalNodeState> Status(Action<Pryv.V1.StatusReply> change) =>
         facts =>
         {
             change(facts.Status);
@@ -262,7 +262,7 @@ internal static class AlertSituations
 
     private static Member Voter(uint number) => new(new MemberId(number), $"id-n{number}", "", MemberRole.Voter);
 
-    private static Func<LocalFacts, LocalFacts> Members(Member[] members, params Member[] outgoing) =>
+    private static Func<LocalNodeState, LocalNodeState> Members(Member[] members, params Member[] outgoing) =>
         facts => facts with { Configuration = new Configuration(members, outgoing) };
 
     private static Func<PlanWorld, ClusterState> FailDelivery(string error) =>

@@ -3,7 +3,9 @@ namespace Pryvd.Agent.Artifacts;
 /// <summary>Limits for unpacking an archive.</summary>
 /// <param name="Entries">Maximum number of files, folders and links.</param>
 /// <param name="Bytes">Maximum unpacked size.</param>
-/// <param name="Ratio">Maximum ratio of unpacked to packed size, enforced above <paramref name="FreeBytes"/>.</param>
+/// <param name="Ratio">
+/// Maximum ratio of unpacked to packed size. Applies only once the unpacked size exceeds <paramref name="FreeBytes"/>.
+/// </param>
 /// <param name="FreeBytes">Unpacked size that is allowed regardless of the ratio.</param>
 public sealed record UnpackLimits(int Entries, long Bytes, int Ratio, long FreeBytes)
 {

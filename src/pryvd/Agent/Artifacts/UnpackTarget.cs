@@ -173,9 +173,8 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     }
 
     /// <summary>
-    /// Rejects a symbolic link that could point outside the folder into which the archive is unpacked. Two rules apply: ".." may
-    /// appear only at the start of the link's target, and the link's parent folder must not be a link. Because every link obeys
-    /// both rules, a chain of links cannot leave the folder either.
+    /// Rejects a symbolic link that could point outside the unpacked folder. ".." may appear only at the start of the target, and
+    /// the link's parent must not be a link. With these two rules, a chain of links cannot escape either.
     /// </summary>
     private static void RequireInside(string name, string path, string target)
     {

@@ -79,7 +79,9 @@ internal sealed class VersionFolders(AgentPaths paths)
     }
 
     /// <summary>Deletes versions that are not needed and whose retention has expired.</summary>
-    /// <param name="retentionOf">Returns the retention for a component and the content hash of a version.</param>
+    /// <param name="retentionOf">
+    /// Given a component name and a version's content hash, returns how long to keep that version.
+    /// </param>
     /// <param name="beforeDelete">Called for each folder just before it is deleted.</param>
     /// <exception cref="IOException">A folder could not be deleted.</exception>
     public void Prune(Func<string, string, VersionRetention> retentionOf, Action<string> beforeDelete)
@@ -137,8 +139,8 @@ internal sealed class VersionFolders(AgentPaths paths)
     }
 
     /// <summary>
-    /// Whether the folder of a component version is still needed. The folder is needed if a running process has the same version
-    /// number, even with different content. The folder is also needed while another version's folder is a symbolic link to it.
+    /// Whether a component version's folder is still needed. It is needed while a process with that version number runs, even
+    /// with different content, or while another version's folder links to it.
     /// </summary>
     private bool IsInUse(string folder)
     {

@@ -30,8 +30,8 @@ internal sealed class VersionInstaller(
     public VersionFolders Folders { get; } = new(self.Paths);
 
     /// <summary>
-    /// Returns how long to keep a component version (see <see cref="Prune"/>). If this callback is set, old versions are deleted
-    /// before a download when the disk is nearly full.
+    /// Returns how long to keep a component version (see <see cref="Prune"/>). If set, old versions are deleted before a download
+    /// when the disk is nearly full.
     /// </summary>
     public Func<string, string, VersionRetention>? StayOf { get; init; }
 
@@ -62,7 +62,9 @@ internal sealed class VersionInstaller(
     }
 
     /// <summary>Deletes versions that are no longer needed.</summary>
-    /// <param name="retentionOf">Returns the retention for a component and the content hash of a version.</param>
+    /// <param name="retentionOf">
+    /// Given a component name and a version's content hash, returns how long to keep that version.
+    /// </param>
     /// <exception cref="IOException">A folder could not be deleted.</exception>
     public void Prune(Func<string, string, VersionRetention> retentionOf)
     {

@@ -187,8 +187,7 @@ internal sealed class CheckRunner(
             }
             catch (DriverException)
             {
-                // The driver error can be ignored, because the health check itself passed. Driver errors are handled when the
-                // agent next lists its processes.
+                // Ignore the error, because the health check itself passed. It is handled the next time the processes are listed.
                 return null;
             }
         }

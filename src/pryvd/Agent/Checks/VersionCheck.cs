@@ -4,8 +4,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Checks;
 
 /// <summary>
-/// Runs the verification check of a newly deployed version. Unlike a health check, the verification ends as soon as it has passed
-/// or failed.
+/// Runs the check that verifies a newly deployed version. Unlike a health check, it ends as soon as it has passed or failed.
 /// </summary>
 internal static class VersionCheck
 {

@@ -33,8 +33,8 @@ public sealed partial class AgentCore
         {
             if (assignment.IsStandIn && HasOtherStartSettings(runtime.LastConfiguration, configured.Configuration))
             {
-                // The temporary process that serves requests during an update may have failed because of a variable that has just
-                // been corrected. Clear its failures, so that it is started again.
+                // The variable that just changed may be why the update's temporary process failed. Clear its failures so that it
+                // starts again.
                 runtime = runtime with { StandInFailure = null, StartFailure = null, Crashes = CrashHistory.Empty };
             }
 

@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Deletes the data of removed users, which can reappear when an instance is restored from a backup or standby. The instance
-/// receives no traffic until this data is deleted.
+/// Deletes the data of removed users, which can come back when an instance is restored from an older copy. The instance gets no
+/// traffic until this is done.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -24,8 +24,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Handles data of removed users that was found in an instance. Flags each of the instance's programs (parts) that defines
-    /// the 'delete' hook. The instance receives no traffic until all flagged programs have deleted the data.
+    /// Called when an instance still has data of removed users. Each of its programs that has a 'delete' hook is flagged to run
+    /// that hook. The instance receives no traffic until all of them have deleted the data.
     /// </summary>
     private void OnRemovedUsersFound(InstanceId instance)
     {

@@ -5,9 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>
-/// Decides which instance assignments this node accepts, and handles the leader's replies to this node's status reports.
-/// </summary>
+/// <summary>Decides which instances this node agrees to run, and handles the leader's replies to its status reports.</summary>
 public sealed partial class AgentCore
 {
     private void AcceptAssignments()
@@ -38,11 +36,10 @@ public sealed partial class AgentCore
         _memory = _memory with { Through = newest > _memory.Through ? newest : _memory.Through };
     }
 
-    /// <summary>Applies the assignment of one instance.</summary>
+    /// <summary>Handles a new, changed or removed assignment of an instance to this node.</summary>
     /// <param name="assignment">Null if the instance is not assigned to this node.</param>
     /// <param name="isNew">
-    /// True if the agent has no saved state. In that case, any existing assignments were issued to an earlier installation of
-    /// this node.
+    /// True if this node has no saved state. Instances already assigned to it then date from before it was reinstalled.
     /// </param>
     private void AcceptAssignment(InstanceRuntime runtime, Assignment? assignment, bool isNew)
     {
@@ -117,8 +114,8 @@ public sealed partial class AgentCore
         && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
-    /// Returns a lease from before this node was reinstalled, under which the instance may still be running. Returns null if no
-    /// lease was granted, or if the process driver already tracks the process that holds the lease.
+    /// If this node was reinstalled, the instance may still be running under a lease from before. Returns that lease. Returns
+    /// null if no lease was granted, or if its process is already being tracked.
     /// </summary>
     private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
         assignment.IsLeased
@@ -227,8 +224,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Delays an instance's start until the node has verified that its disk was not restored from an outdated image. An instance
-    /// that has already run since the machine booted does not wait, because the disk cannot be replaced without a reboot.
+    /// Delays an instance's start until the node knows that its disk is not an outdated image. An instance that has run since
+    /// boot does not wait, because replacing the disk takes a reboot.
     /// </summary>
     private LocalStep? AwaitedDisk(InstanceRuntime runtime)
     {

@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Decides in which order the programs (parts) of an instance start and stop. A part starts only when the parts that it depends
-/// on are ready and the previous version's processes have exited.
+/// Decides the order in which an instance's programs start and stop. A program starts only when its dependencies are ready and
+/// the previous version's processes have exited.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -32,20 +32,19 @@ public sealed partial class AgentCore
         && run.Run == again
         && !runtime.StopRequested.Contains(again);
 
-    /// <summary>Returns the other programs (parts) of the same instance, including those of a previous version.</summary>
+    /// <summary>Returns the other programs of the same instance, including those of a previous version.</summary>
     private IEnumerable<InstanceRuntime> Siblings(InstanceRuntime runtime) =>
         _parts[runtime.Instance.Parent]
             .Where(other => other != runtime.Instance && _instances.ContainsKey(other))
             .Select(RuntimeOf);
 
-    /// <summary>Returns the programs (parts) in the instance's current assignment.</summary>
+    /// <summary>Returns all programs that currently make up the instance.</summary>
     private IEnumerable<InstanceRuntime> Parts(InstanceRuntime runtime) =>
         runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Select(part => RuntimeOf(part.Instance)) : [];
 
     /// <summary>
-    /// Returns the installation state of the version that one of an instance's programs (parts) should run. All parts switch to a
-    /// new version together, so a part counts as ready only when all other changed parts are ready too. Until then, the old
-    /// processes keep running.
+    /// Returns how far the new version is installed for one of an instance's programs. All programs switch versions together, so
+    /// each counts as ready only when all changed programs are. Until then, the old processes keep running.
     /// </summary>
     private VersionInstallState VersionOf(InstanceRuntime runtime)
     {
@@ -59,8 +58,8 @@ public sealed partial class AgentCore
                 is { } failed
         )
         {
-            // The installation failed for another program (part) of the same instance. That program retries the installation, so
-            // no second retry is scheduled here.
+            // The installation failed for another program of this instance. That program retries it, so do not schedule a second
+            // retry.
             return failed with { RetryAtMs = failed.RetryAtMs is null ? null : long.MaxValue };
         }
 
@@ -78,8 +77,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a program (part) is not running now, but has already run under its current assignment. Its next start is then only
-    /// a restart.
+    /// Whether a program of the instance is not running now, but has already run with its current settings. Its next start then
+    /// counts as a restart.
     /// </summary>
     private static bool IsResuming(InstanceRuntime part) => part is { Current: null, LastEnd: { } last } && part.IsUpToDate(last);
 
@@ -90,7 +89,7 @@ public sealed partial class AgentCore
         runtime.Version is { } key ? _versions.GetValueOrDefault(key, VersionInstallState.Unknown) : VersionInstallState.Unknown;
 
     /// <summary>
-    /// Returns a "waiting" status if this program (part) cannot start yet because of other programs of its instance. Otherwise
+    /// Returns a "waiting" status if this program must wait for other programs of the same instance before it starts. Otherwise
     /// returns null.
     /// </summary>
     private LocalStep? WaitForParts(InstanceRuntime runtime)
@@ -146,9 +145,9 @@ public sealed partial class AgentCore
             : null;
 
     /// <summary>
-    /// Whether this container uses the network of another container that has exited or restarted. This container is then
-    /// unreachable, and podman cannot remove the other container until this one stops. A restart is detected by its higher
-    /// process number, which works even after the daemon has restarted.
+    /// Whether this container shares the network of another container that has exited or restarted. This container is then
+    /// unreachable, and podman cannot remove the other one until this one stops. Start numbers only increase, so comparing them
+    /// detects a restart even across daemon restarts.
     /// </summary>
     private bool HasLostNetwork(InstanceRuntime runtime) =>
         _stopsAtMs is null
@@ -176,8 +175,8 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Whether a program (part) must keep running until the programs that depend on it have stopped. A program that fails its
-    /// health checks does not wait.
+    /// Whether a program must keep running until the programs that depend on it have stopped. A program that fails its health
+    /// checks is stopped without waiting.
     /// </summary>
     private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
@@ -190,8 +189,7 @@ public sealed partial class AgentCore
             );
 
     /// <summary>
-    /// Whether another program (part) of the same instance has already stopped. If so, client requests are no longer routed to
-    /// this instance.
+    /// Whether another program of the same instance has already stopped. If so, the instance no longer gets requests.
     /// </summary>
     private bool HasSiblingStopped(InstanceRuntime runtime) =>
         Parts(runtime).Any(other => other.Instance != runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));

@@ -11,8 +11,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A folder status that is always "ready", for processes that use their instance's folder and need none of their own. These
-    /// are the 'release' hook and the temporary processes that serve requests during an update.
+    /// A data folder status that is always "ready". It is used for helper processes, which share their instance's folder: the
+    /// 'release' hook, and the temporary processes that serve requests during an update.
     /// </summary>
     private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
     {
@@ -48,9 +48,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the installation state to report while a program (part) waits for the 'release' hook, and otherwise null. During
-    /// an update, all programs of the previous version keep running until the hook finishes. At other times, only the program
-    /// that defines the hook waits for it.
+    /// Returns the status to report while a program waits for the 'release' hook, or null if it is not waiting. During an update
+    /// all programs wait, and their old versions keep running. At other times only the program that defines the hook waits.
     /// </summary>
     private VersionInstallState? PendingRelease(InstanceRuntime runtime)
     {
@@ -81,15 +80,15 @@ public sealed partial class AgentCore
             );
         }
 
-        // Report the Releasing stage only after the 'release' hook has started, because this stage pauses the update's timeout.
-        // Before it starts, the hook may be waiting for a dependency that never becomes healthy. The timeout must be able to
-        // expire in that case.
+        // Report the Releasing stage only once the 'release' hook has started, because this stage pauses the update's timeout.
+        // Until then the timeout must keep running: the hook may be waiting for a dependency that never becomes healthy.
         var hasStarted = !release.IsIdle || IsResuming(release);
         return VersionInstallState.Unknown with { Stage = hasStarted ? VersionStage.Releasing : VersionStage.Preparing };
     }
 
     /// <summary>
-    /// Returns the installation state to report until all release steps have succeeded. Afterwards returns null.
+    /// Returns the state to report while the new version's one-off steps, such as migrations, are unfinished. Returns null once
+    /// all have succeeded.
     /// </summary>
     private VersionInstallState? PendingSteps(InstanceRuntime runtime)
     {
@@ -119,10 +118,7 @@ public sealed partial class AgentCore
 
     private static bool IsStep(InstanceRuntime part) => part.Assignment is { } assignment && ReleaseSteps.IsStep(assignment);
 
-    /// <summary>
-    /// Whether a process runs the 'release' hook or a release step for a component version that a newer version has since
-    /// replaced.
-    /// </summary>
+    /// <summary>Whether a process runs the 'release' hook or a migration of a version that is no longer current.</summary>
     private static bool IsSupersededRelease(InstanceRuntime runtime, DriverInstance run) =>
         runtime.Assignment is { Wanted: true } assignment
         && run.SpecVersion != assignment.RunVersion
@@ -130,9 +126,8 @@ public sealed partial class AgentCore
         && (assignment.IsRelease || IsStep(runtime));
 
     /// <summary>
-    /// Lets a 'release' hook or release step finish even though a newer version has been deployed, because the process may be in
-    /// the middle of a data migration. Returns null if the process must stop because it timed out or an operator restarted the
-    /// instance.
+    /// Lets a 'release' hook or release step finish even if a newer version was deployed, because it may be migrating data.
+    /// Returns null if the process must stop, for example after its timeout or an operator's restart.
     /// </summary>
     private LocalStep? LetReleaseFinish(InstanceRuntime runtime)
     {

@@ -10,8 +10,7 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// When an instance restarts for a configuration change, lets each of its programs (parts) keep running if it does not use
-    /// the changed values.
+    /// When an instance restarts for a configuration change, keeps the programs running that do not use the changed values.
     /// </summary>
     private void SkipUnneededRestart(InstanceRuntime runtime)
     {

@@ -7,9 +7,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// The lease duration of a follower replica, which is practically unlimited. A follower gets a lease only so that it can
-    /// become primary without a restart. The guard process can shorten the lease of a running process, but cannot add a lease to
-    /// a process that has none.
+    /// The practically unlimited lease of a follower replica. A lease can be shortened while a process runs, but not added. A
+    /// follower therefore needs one to become primary without a restart.
     /// </summary>
     private const long UnlimitedLeaseMs = 10L * 365 * 24 * 3_600 * 1_000;
 
@@ -24,8 +23,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the configuration hashes to record for a newly started process, including the hash of its replica role. If there
-    /// is currently no primary, a follower keeps its previous role and data.
+    /// Returns the hashes of the configuration and replica role that a new process starts with. If there is no primary, a
+    /// follower keeps its previous role and data.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> StartHashesOf(InstanceRuntime runtime)
     {
@@ -48,7 +47,7 @@ public sealed partial class AgentCore
     {
         var (roleKey, end) = (runtime.Configuration!.Role!.Fingerprint, LeaseEndOf(runtime, runtime.Assignment!)!.Value);
 
-        // The replica's new lease is renewed like any other lease from now on.
+        // Record the new lease, so that it is renewed like any other from now on.
         _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with
         {
             PendingRole = roleKey,

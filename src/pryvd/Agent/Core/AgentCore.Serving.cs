@@ -43,9 +43,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether requests go to the regular process instead of its temporary replacement (stand-in). Being healthy is not enough:
-    /// the regular process must also be listening on its ports. A process without health checks counts as healthy even before it
-    /// listens.
+    /// Whether requests go to the regular process instead of its temporary replacement. The regular process must be healthy and
+    /// also listening on its ports, because without health checks it counts as healthy before it listens.
     /// </summary>
     private bool OwnerServes(InstanceRuntime owner) =>
         CanServe(owner)
@@ -104,9 +103,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a process is still finishing its open requests and must not be stopped yet. The wait begins when the cluster
-    /// routes new requests elsewhere. It ends when the proxies have reloaded their routes and the connections that were still
-    /// open have closed.
+    /// Whether a process must keep running to finish its open requests. The wait starts when new requests are routed elsewhere.
+    /// It ends when the proxies have reloaded and the open connections have closed.
     /// </summary>
     private bool IsFinishingRequests(InstanceRuntime runtime, long run)
     {
@@ -144,8 +142,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a process may finish its open requests before it stops. This is allowed only if new requests can go elsewhere: to
-    /// its temporary replacement (stand-in), to the regular process, or to other instances.
+    /// Whether a process may finish its open requests before it stops. This is allowed only if another process can take the new
+    /// requests. That may be the process that replaces it, or another instance.
     /// </summary>
     private bool FinishesRequests(InstanceRuntime runtime, long run)
     {

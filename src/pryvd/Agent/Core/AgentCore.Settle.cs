@@ -16,8 +16,7 @@ public sealed partial class AgentCore
     private const int DrainDelayMs = 1_000;
 
     /// <summary>
-    /// Maximum number of steps for one instance in a single reconciliation. If the limit is exceeded, two reconciliation rules
-    /// contradict each other.
+    /// Maximum number of steps for one instance in one reconciliation pass. More steps mean that two rules contradict each other.
     /// </summary>
     private const int MaxStepsPerPass = 8;
 
@@ -30,8 +29,7 @@ public sealed partial class AgentCore
 
         _hasPartChanged = false;
         _parts = _instances.Keys.ToLookup(id => id.Parent);
-        // First decide which programs (parts) can keep running during a restart of their instance. All later steps depend on
-        // these decisions.
+        // First decide which programs can keep running while their instance restarts. All later steps depend on this.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
         foreach (var instance in _instances.Keys.ToList())
         {
@@ -63,8 +61,7 @@ public sealed partial class AgentCore
         UpdateServing();
         if (_hasPartChanged)
         {
-            // Schedule another reconciliation immediately. A program that was already handled in this reconciliation may be
-            // waiting for the change that was just made.
+            // Run another pass immediately. A program handled earlier in this pass may be waiting for this change.
             Wake(_nowMs);
         }
     }
@@ -206,7 +203,7 @@ public sealed partial class AgentCore
 
         var run = runtime.Current is { } current && !runtime.StopRequested.Contains(current.Run) ? current : null;
 
-        // The "Done" status describes only the process that has completed, so the next process must not inherit it.
+        // Do not carry the "Done" status of a finished process over to the next process.
         var previous =
             runtime.Status is { } reported
             && reported.Generation == assignment.Generation
@@ -310,8 +307,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. The instance then does not
-    /// need to drain requests before it stops, because its clients are already waiting for it to start again.
+    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. There is then no need to drain
+    /// requests, because clients are already waiting for the instance to come back.
     /// </summary>
     private static bool HasStoppedWrites(Assignment assignment) =>
         !assignment.Wanted
@@ -333,8 +330,8 @@ public sealed partial class AgentCore
         runtime.Assignment?.Spec.Stop ?? _memory.Accepted.GetValueOrDefault(runtime.Instance)?.Stop ?? StopPolicy.Default;
 
     /// <summary>
-    /// Whether a process is being stopped because it failed its health checks. This is the only reason to stop a process that
-    /// matches its assignment. The exception is a temporary replacement process (stand-in), which may be stopped while healthy.
+    /// Whether a process is being stopped because it failed its health checks. An up-to-date process is normally stopped for no
+    /// other reason. The exception is the temporary process used during an update, which may be stopped while healthy.
     /// </summary>
     private bool IsUnhealthy(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
@@ -453,8 +450,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Tells the process driver to discard its records of exited processes. The record of the last process is kept until a newer
-    /// process exists, so that a restarted daemon can find out how the instance last exited.
+    /// Tells the driver to forget exited processes. The latest one is kept until a newer process exists, so that a restarted
+    /// daemon can still see how the instance exited.
     /// </summary>
     private void ForgetOldRuns(InstanceRuntime runtime)
     {
@@ -510,8 +507,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the effects (actions to carry out) that the current events produced. If the agent's persistent state has changed,
-    /// the first effect saves that state to disk.
+    /// Returns the actions that the agent must carry out for the current events. If its persistent state changed, the first
+    /// action saves that state to disk.
     /// </summary>
     private List<AgentEffect> CollectEffects()
     {

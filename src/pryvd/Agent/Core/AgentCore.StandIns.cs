@@ -4,16 +4,16 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Replaces processes without downtime by using stand-ins. A stand-in is a temporary process of the new version that serves
-/// requests while the regular process restarts. The order is: run the release steps, start the stand-ins, wait until all
-/// stand-ins are healthy, and stop the old processes. Each stand-in stops when its regular process serves requests again. Every
-/// decision is derived from the running processes, so a restarted daemon continues where it left off.
+/// Updates processes without downtime. A temporary process of the new version (a stand-in) serves requests while the regular
+/// process restarts. First the release steps run, such as migrations. Then the stand-ins start, and the old processes stop once
+/// all stand-ins are healthy. A stand-in stops when its regular process serves again. All decisions are based on the running
+/// processes, so a restarted daemon continues where it left off.
 /// </summary>
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// Returns the regular processes of an instance: one per part, or a single process if the instance has no parts. The
-    /// 'release' hook and temporary replacement processes (stand-ins) are excluded.
+    /// Returns one process for each of the instance's programs. Excludes the 'release' hook and the temporary processes that
+    /// serve requests during an update.
     /// </summary>
     private IEnumerable<InstanceRuntime> MainProcesses(InstanceRuntime runtime) =>
         runtime.Assignment is { Parent: null } assignment ? [RuntimeOf(assignment.Owner)] : Parts(runtime);
@@ -24,9 +24,7 @@ public sealed partial class AgentCore
             ? standIn
             : null;
 
-    /// <summary>
-    /// Whether a process runs an older version and must keep running until its replacement has started (a start-first update).
-    /// </summary>
+    /// <summary>Whether a process runs an older version and must keep running until its replacement has started.</summary>
     private static bool AwaitsHandover(Assignment assignment, DriverInstance run) =>
         assignment.Spec.StartsFirst && run.SpecVersion != assignment.RunVersion;
 
@@ -47,8 +45,8 @@ public sealed partial class AgentCore
         IsProven(standIn) && !IsOutdated(standIn) && standIn.StandInFailure is null;
 
     /// <summary>
-    /// Whether a process must keep running until its temporary replacement (stand-in) receives the requests. A process that
-    /// serves no requests can stop immediately.
+    /// Whether a process must keep running until its temporary replacement receives the requests. A process that serves no
+    /// requests can stop at once.
     /// </summary>
     private bool NeedsStandIn(InstanceRuntime owner) =>
         IsToBeReplaced(owner)
@@ -80,7 +78,7 @@ public sealed partial class AgentCore
         && !UnfinishedSteps(runtime).Any(step => NeedsChangedPart(step, acceptsStandIns: false));
 
     /// <summary>
-    /// Whether a program (part) depends on another program of its instance that must be updated first, such as a database.
+    /// Whether a program depends on another program of its instance, such as a database, that must be updated first.
     /// </summary>
     private bool NeedsChangedPart(InstanceRuntime part, bool acceptsStandIns) =>
         part.Assignment!.Spec.After.Keys.Select(name => RuntimeOf(part.Instance with { Part = name }))
@@ -90,16 +88,15 @@ public sealed partial class AgentCore
             .Any(needed => (needed.Current ?? needed.LastEnd) is not { } run || !needed.IsUpToDate(run));
 
     /// <summary>
-    /// Whether the old processes keep running while the new version runs its release steps and starts its temporary processes
-    /// (stand-ins).
+    /// Whether the old version keeps running while the new version runs its migrations and starts its temporary processes.
     /// </summary>
     private bool IsOverlapping(InstanceRuntime runtime) =>
         MainProcesses(runtime).Any(other => (RunsOtherVersion(other) && !IsStep(other)) || NeedsStandIn(other))
         && CanOverlap(runtime);
 
     /// <summary>
-    /// Returns the installation state to report while a release step or a temporary replacement process (stand-in) is not ready.
-    /// Otherwise returns null.
+    /// Returns the status to report while an update waits for a release step, such as a migration, or for a temporary process of
+    /// the new version. Returns null if the update is not waiting.
     /// </summary>
     private VersionInstallState? PendingOverlap(InstanceRuntime runtime)
     {
@@ -146,8 +143,8 @@ public sealed partial class AgentCore
         new(VersionStage.Failed, $"{reason}; 'pryvd logs {failed.Instance}' has its output", 1, null);
 
     /// <summary>
-    /// Returns the next action for a temporary replacement process (stand-in). Returns null if the stand-in needs no special
-    /// handling and is treated like a regular process.
+    /// Returns the next action for a temporary process that serves requests during an update. Returns null if the rules for
+    /// regular processes apply.
     /// </summary>
     private LocalStep? StepOfStandIn(InstanceRuntime standIn)
     {
@@ -169,8 +166,8 @@ public sealed partial class AgentCore
             return null;
         }
 
-        // A temporary replacement process (stand-in) keeps running until the regular process can serve, even if its version is
-        // outdated.
+        // The temporary process that serves requests during an update keeps running until the regular process can take over. This
+        // holds even if the temporary process runs an outdated version.
         if (standIn.IsUpToDate(run) && standIn.StandInFailure is null && (NeedsStandIn(owner) || !OwnerServes(owner)))
         {
             return NoteFailure(standIn, LocalDiff.Running(standIn, run, _nowMs));
@@ -186,8 +183,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Records that a temporary replacement process (stand-in) has failed. One crash alone is not a failure, because any new
-    /// version is allowed to crash once.
+    /// Records that the temporary process that runs the new version during an update has failed. One crash is not yet a failure,
+    /// because a new version is allowed to crash once.
     /// </summary>
     private LocalStep NoteFailure(InstanceRuntime standIn, LocalStep step)
     {
@@ -205,8 +202,9 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Routes requests to a temporary replacement process (stand-in) once it has been healthy and listening for as long as the
-    /// update policy requires. A version that exits soon after starting therefore receives no requests.
+    /// During an update, starts sending requests to the temporary process that runs the new version. The process must first be
+    /// healthy and listening for the time that the update policy requires. A version that exits soon after starting therefore
+    /// gets no requests.
     /// </summary>
     private void ProveStandIn(InstanceRuntime standIn)
     {
@@ -237,7 +235,7 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a program (part) must keep running its old version for now. Another program of the instance may still need it to
+    /// Whether one of an instance's programs must keep running its old version for now. Another of the programs may need it to
     /// finish open requests.
     /// </summary>
     private bool WaitsForHandover(InstanceRuntime runtime) =>
@@ -249,8 +247,7 @@ public sealed partial class AgentCore
         && Parts(runtime).Any(other => NeedsStandIn(other) && IsReadyToTakeOver(StandInOf(other)!));
 
     /// <summary>
-    /// Returns a log message that explains why a process stops before its replacement has started, although the update policy is
-    /// start-first.
+    /// Returns the log text that explains why a process must stop before its replacement starts, contrary to the update policy.
     /// </summary>
     private string DescribeMissingStandIn(InstanceRuntime owner) =>
         StandInOf(owner) is { } standIn && FindStandInObstacle(owner, standIn) is { } obstacle

@@ -6,9 +6,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The decision logic of a node's agent. This single-threaded state machine receives events and returns effects (actions to carry
-/// out), and uses no I/O or clock. The leader decides which instances run on the node. The agent decides only when to restart an
-/// instance, and when to delay a start because the instance may still be running on another node.
+/// Decides what this node does with its instances. It is a single-threaded state machine without I/O or a clock: it receives
+/// events and returns actions to carry out. The leader chooses which instances run here. This class decides only when to restart
+/// one, and when to delay a start because the instance may still run on another node.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -61,14 +61,14 @@ public sealed partial class AgentCore
     public LogIndex AcceptedIndex => _assignments.Applied;
 
     /// <summary>Handles one event and returns the resulting effects.</summary>
-    /// <param name="nowBootMs">CLOCK_BOOTTIME, which is monotonic.</param>
+    /// <param name="nowBootMs">The current time on CLOCK_BOOTTIME, which never goes back.</param>
     public IReadOnlyList<AgentEffect> Step(AgentEvent agentEvent, long nowBootMs) => Step([agentEvent], nowBootMs);
 
     /// <summary>
     /// Handles a batch of events in order and then reconciles once. Batching matters because each reconciliation visits all
     /// instances and flushes the agent's state to disk.
     /// </summary>
-    /// <param name="nowBootMs">CLOCK_BOOTTIME, which is monotonic.</param>
+    /// <param name="nowBootMs">The current time on CLOCK_BOOTTIME, which never goes back.</param>
     public IReadOnlyList<AgentEffect> Step(IReadOnlyList<AgentEvent> events, long nowBootMs)
     {
         _nowMs = Math.Max(_nowMs, nowBootMs);
@@ -88,8 +88,8 @@ public sealed partial class AgentCore
         }
         else
         {
-            // Renew leases even if the driver has not listed its processes yet. The listing waits for all pending process starts,
-            // and leases could expire during that wait.
+            // Renew leases even before the driver has listed its processes. The listing waits for all pending starts, and leases
+            // could expire meanwhile.
             _instances.Values.ToList().ForEach(RenewLease);
         }
 

@@ -33,8 +33,8 @@ public abstract record AgentEffect
     public sealed record InstallVersion(VersionKey Key, ComponentSpec Spec, Configuration Configuration) : AgentEffect;
 
     /// <summary>
-    /// Lists the unpacked component versions that must stay on disk. All other versions may be deleted. Versions with a running
-    /// process are identified only by component name and version number.
+    /// Lists the unpacked component versions that must stay on disk; all others may be deleted. Versions that are still running
+    /// are listed separately, by component name and version number.
     /// </summary>
     public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running)
         : AgentEffect;
@@ -49,7 +49,7 @@ public abstract record AgentEffect
     /// Cleans up after an instance that is no longer assigned to this node. The scratch folder is deleted. The data folder is
     /// retained, and its path is logged.
     /// </summary>
-    /// <param name="IsLast">False if other programs (parts) of the instance remain and still use the shared folder.</param>
+    /// <param name="IsLast">False if other programs of the instance are still on this node and use the shared folder.</param>
     public sealed record CleanUp(InstanceId Instance, bool IsLast = true) : AgentEffect;
 
     /// <summary>
@@ -58,8 +58,8 @@ public abstract record AgentEffect
     public sealed record Start(StartRequest Request) : AgentEffect
     {
         /// <summary>
-        /// The assignment of the 'release' hook, which runs before a new version starts. Set only when starting the hook or the
-        /// program that defines it. If the hook need not run on the instance's current data, the result is
+        /// Describes the 'release' hook, which runs before a new version starts. Set only when the hook itself or the program
+        /// that defines it is started. If the instance's data does not need the hook, the result is
         /// <see cref="AgentEvent.ReleaseSkipped"/>.
         /// </summary>
         public Assignment? Releasing { get; init; }
@@ -80,8 +80,8 @@ public abstract record AgentEffect
     public sealed record SetLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
     /// <summary>
-    /// Shortens a lease that was extended for a planned daemon restart. There is no result event; the driver's next process list
-    /// shows the new expiry.
+    /// Shortens a lease that was extended for a planned daemon restart. No event reports the result; the next process list shows
+    /// the new expiry.
     /// </summary>
     public sealed record ShortenLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
@@ -137,7 +137,7 @@ public abstract record AgentEffect
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;
 
     /// <summary>Reads the TCP sockets of a process. The result is <see cref="AgentEvent.SocketsRead"/>.</summary>
-    /// <param name="Ports">The port numbers that the process uses in its own network.</param>
+    /// <param name="Ports">The ports on which the process listens, as numbered inside its own network namespace.</param>
     public sealed record ReadSockets(DriverInstance Run, IReadOnlyList<int> Ports) : AgentEffect;
 
     /// <summary>Sends a report to the leader; answered by <see cref="AgentEvent.ReportAnswered"/> or <see cref="AgentEvent.ReportFailed"/>.</summary>

@@ -49,7 +49,7 @@ public abstract record AgentEvent
     /// <param name="HasVolumes">Whether the version's image declares a volume for data.</param>
     public sealed record VersionInstalled(VersionKey Key, bool HasVolumes = false) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.ReadSockets"/>.</summary>
+    /// <summary>The result of <see cref="AgentEffect.ReadSockets"/>.</summary>
     /// <param name="Listening">The requested ports on which the process accepts connections.</param>
     /// <param name="Connections">Identifies each open connection to one of the requested ports.</param>
     public sealed record SocketsRead(
@@ -67,7 +67,7 @@ public abstract record AgentEvent
     /// <param name="HasRemovedUsers">Whether the folder may contain data of users who were removed from the instance.</param>
     public sealed record FolderCreated(InstanceId Instance, long Generation, bool HasRemovedUsers = false) : AgentEvent
     {
-        /// <summary>Whether the data was copied after the 'freeze' hook, so that the 'thaw' hook must run.</summary>
+        /// <summary>Whether the data was copied while its writes were frozen. If so, the 'thaw' hook must run.</summary>
         public bool NeedsThaw { get; init; }
     }
 
@@ -78,7 +78,8 @@ public abstract record AgentEvent
     public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
     /// <summary>
-    /// A running instance contains data of removed users. The data must be deleted before the instance serves requests again.
+    /// The data folder of a running instance still contains data of removed users. That data must be deleted before the instance
+    /// serves requests again.
     /// </summary>
     public sealed record RemovedUsersFound(InstanceId Instance) : AgentEvent;
 
@@ -122,13 +123,13 @@ public abstract record AgentEvent
     public sealed record Verified(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
     /// <summary>The result of <see cref="AgentEffect.Follow"/> or <see cref="AgentEffect.ChangeRole"/>.</summary>
-    /// <param name="Run">The process number, or null if the instance has not started yet.</param>
-    /// <param name="RoleKey">Identifies the requested role.</param>
-    /// <param name="Error">Null on success.</param>
+    /// <param name="Run">Identifies the instance's process, or null if the instance has not started yet.</param>
+    /// <param name="RoleKey">Identifies which replica role was requested.</param>
+    /// <param name="Error">The error message, or null on success.</param>
     public sealed record RoleTaken(InstanceId Instance, long? Run, string RoleKey, string? Error) : AgentEvent;
 
     /// <summary>A replica's replication position was read.</summary>
-    /// <param name="IsAwaited">Whether the leader may be waiting for the position to choose a new primary.</param>
+    /// <param name="IsAwaited">True if the leader may need this position in order to choose a new primary.</param>
     public sealed record PositionRead(InstanceId Instance, ReplicaPosition Position, bool IsAwaited) : AgentEvent;
 
     /// <summary>The leader replied to a report.</summary>

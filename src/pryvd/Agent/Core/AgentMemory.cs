@@ -6,10 +6,10 @@ namespace Pryvd.Agent.Core;
 
 /// <summary>Agent state that must survive a daemon restart. Changes are persisted before the agent acts on them.</summary>
 /// <param name="Through">
-/// The epoch and generation of the newest assignment that this node has ever accepted. Older cluster states are ignored.
+/// Identifies the newest instance assignment that this node has ever accepted. Cluster states older than that are ignored.
 /// </param>
-/// <param name="RunsBelow">Process numbers below this value may already have been used.</param>
-/// <param name="Accepted">Instances that may be running or storing data on this node.</param>
+/// <param name="RunsBelow">Ids below this value may already have been given to started processes.</param>
+/// <param name="Accepted">The instances that may be running or storing data on this node.</param>
 public sealed record AgentMemory(
     AssignmentStamp Through,
     long RunsBelow,
@@ -48,14 +48,15 @@ public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IC
 }
 
 /// <summary>
-/// The last accepted assignment of an instance. Includes the stop policy, which is still needed after the assignment is removed.
+/// The instance's last assignment to this node. Includes the stop settings, which are still needed after the assignment is
+/// removed.
 /// </summary>
 /// <param name="HomeMade">
-/// Whether the instance's data folder was created on this node under this assignment. May be true before the cluster has learned
-/// of the folder.
+/// Whether this node has created the instance's data folder under this assignment. The cluster may not know about the folder yet.
 /// </param>
-/// <param name="PreviousLease">An earlier lease under which the instance may still be running. Null once this node has started
-/// the instance.</param>
+/// <param name="PreviousLease">
+/// An earlier lease under which the instance may still be running elsewhere. Null once this node has started it.
+/// </param>
 public sealed record AcceptedAssignment(
     AssignmentStamp Stamp,
     StopPolicy Stop,
@@ -69,17 +70,16 @@ public sealed record AcceptedAssignment(
     public bool HasRemovedUsers { get; init; }
 
     /// <summary>
-    /// Hashes of the configuration that the instance's current or last process has received. See
-    /// <see cref="Configuration.ContentHashes"/>.
+    /// Hashes of the configuration that was last passed to the instance's process. See <see cref="Configuration.ContentHashes"/>.
     /// </summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Configuration.NoHashes;
 }
 
 /// <summary>
-/// A lease that was granted before this node lost its data, or that was granted to a previous machine with the same node name. A
-/// process may still be running under this lease, and this daemon can neither see nor stop it.
+/// A lease granted before this node lost its data, or to an earlier machine with the same name. A process may still run under it,
+/// which this daemon can neither see nor stop.
 /// </summary>
-/// <param name="EndBootMs">When the lease has certainly expired, on CLOCK_BOOTTIME.</param>
+/// <param name="EndBootMs">The time by which the lease is certain to have expired, on CLOCK_BOOTTIME.</param>
 /// <param name="MaxDurationMs">
 /// Maximum duration of the lease. If the machine reboots, the agent waits for this full duration again.
 /// </param>

@@ -5,7 +5,7 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Core;
 
 /// <summary>Paths of the agent's files in the data folder.</summary>
-/// <param name="Data">Absolute path of the data folder.</param>
+/// <param name="Data">Absolute path of the daemon's data directory.</param>
 public sealed record AgentPaths(string Data)
 {
     public const string StagingSuffix = ".moving-";
@@ -13,7 +13,7 @@ public sealed record AgentPaths(string Data)
     public const string MovedSuffix = CopyPolicy.RetiredSuffix;
     public const string StandbySuffix = ".standby";
 
-    /// <summary>Name suffix of a data folder that was replaced and set aside.</summary>
+    /// <summary>Name suffix of an old data folder that was replaced.</summary>
     public const string RetiredSuffix = ".former-";
 
     /// <summary>The content-addressed artifact store.</summary>
@@ -27,8 +27,8 @@ public sealed record AgentPaths(string Data)
     public string Homes => $"{Data}/homes";
 
     /// <summary>
-    /// Folder that holds the latest snapshot of each data folder. The snapshots share disk blocks with the data and are used only
-    /// to detect changes. The folder's name is not a valid component name, so it cannot collide with a component's folder.
+    /// Folder with the latest snapshot of each instance's data, used only to detect changes. The snapshots share disk blocks with
+    /// the data. The leading dot keeps the name from colliding with a component's folder.
     /// </summary>
     public string SnapshotReferences => $"{Homes}/.snapshots";
 
@@ -49,7 +49,9 @@ public sealed record AgentPaths(string Data)
     /// <summary>The data folder of an instance, which all of its programs (parts) share.</summary>
     public string Home(InstanceId instance) => $"{Homes}/{instance.Parent}";
 
-    /// <summary>The folder into which a move job copies the instance's data, next to the future data folder.</summary>
+    /// <summary>
+    /// The temporary folder that receives an instance's data during a move. It is next to the future data folder.
+    /// </summary>
     public string Copied(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/home");
 
@@ -58,7 +60,8 @@ public sealed record AgentPaths(string Data)
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}.copy-{job}");
 
     /// <summary>
-    /// Staging folder next to the data folder. Holds the data that a job restores or that an instance exports for a backup.
+    /// A temporary folder next to the instance's data folder. It holds data that is being restored, or that was exported for a
+    /// backup.
     /// </summary>
     public string Staging(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{StagingSuffix}{job}");
@@ -82,31 +85,31 @@ public sealed record AgentPaths(string Data)
     public string History(InstanceId instance, long earliestMs, long latestMs) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyPolicy.HistorySuffix}{earliestMs}-{latestMs}");
 
-    /// <summary>The folder in which the source node retains an instance's old data after a job has moved the instance.</summary>
+    /// <summary>The folder in which an instance's old data is kept after the instance has moved to another node.</summary>
     public string MovedAway(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{MovedSuffix}{job}");
 
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
     /// <summary>
-    /// The folder of an instance's rendered configuration files. For an instance with a single program, the temporary process
-    /// used during an update gets a folder next to the instance's folder, not inside it.
+    /// The folder with an instance's rendered configuration files. If the instance has only one program, its temporary process
+    /// during an update gets a sibling folder instead of a subfolder.
     /// </summary>
     public string FilesOf(InstanceId instance) =>
         instance.Part == StandIns.Name ? $"{Files}/{instance.Parent}.{StandIns.Name}" : $"{Files}/{instance}";
 
-    /// <summary>The instance's root folder, which contains the folders of all its programs (parts).</summary>
+    /// <summary>The instance's top-level folder, which contains one subfolder for each of its programs.</summary>
     public string RootOf(Assignment assignment) =>
         assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
 
     /// <summary>
-    /// Returns the data folder for an instance or for one of its programs (parts). A part that does not run in a container uses a
-    /// subfolder of the instance's root folder. In all other cases, the root folder itself is used.
+    /// Returns the data folder of an instance or of one of its programs. If the instance has several programs, each one that runs
+    /// outside a container gets a subfolder. All others use the instance's folder itself.
     /// </summary>
     public string DataOf(Assignment assignment) => RootOf(assignment) + SubfolderOf(assignment);
 
     /// <summary>
-    /// Returns the data folder's path relative to the root folder, or an empty string for the root folder itself.
+    /// Returns the subfolder that holds a program's data, or an empty string if the program uses the instance's folder itself.
     /// </summary>
     public static string SubfolderOf(Assignment assignment)
     {

@@ -4,7 +4,7 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Describes the agent's own node, including the values that are passed to instances.</summary>
+/// <summary>Describes this node, including the values that are passed to its instances.</summary>
 /// <param name="RunId">Random id that changes with each start of the daemon.</param>
 /// <param name="Address">Host at which peers reach this node.</param>
 /// <param name="Socket">Absolute path of the daemon's socket.</param>
@@ -46,7 +46,7 @@ public sealed record AgentSelf(
     /// <summary>LANG and related variables, as set for a login on this machine.</summary>
     public IReadOnlyDictionary<string, string> Locale { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Returns the node with the address on which the programs of a component listen.</summary>
+    /// <summary>Returns this node's description, with the bind address that the given component must listen on.</summary>
     public AgentSelf For(ComponentSpec spec) =>
         HasPrivateNetwork && PrivateNetwork.ListensOnPrivateAddress(spec, Bind) ? this with { Bind = Address } : this;
 }

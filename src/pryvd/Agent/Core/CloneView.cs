@@ -3,14 +3,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Computes the ports, role and node information that a cloned instance receives.</summary>
+/// <summary>Computes the ports, replica role and node information that the programs of a cloned component see.</summary>
 internal static class CloneView
 {
     private const string Loopback = "127.0.0.1";
 
     /// <summary>
-    /// For a cloned component, returns the assignment with the ports and the role that the clone's programs use. For any other
-    /// component, returns the assignment unchanged.
+    /// If the component is a clone, returns the assignment with the ports and replica role that the clone's programs should see.
+    /// Otherwise returns the assignment unchanged.
     /// </summary>
     public static Assignment AssignmentOf(Assignment assignment)
     {

@@ -17,8 +17,8 @@ public sealed record Configuration
     public const string RoleKey = "/role";
 
     /// <summary>
-    /// Key in <see cref="ContentHashes"/> that records that a process kept running when its instance was restarted. This is
-    /// allowed if the process's configuration has not changed.
+    /// Key in <see cref="ContentHashes"/> that marks a process as exempt from its instance's restart, because its configuration
+    /// had not changed.
     /// </summary>
     public const string SkippedRestartKey = "/restart";
 
@@ -29,7 +29,7 @@ public sealed record Configuration
     /// <summary>The empty configuration, for assignments that need no variables or files.</summary>
     public static readonly Configuration None = new() { Generation = 0, SpecVersion = 0 };
 
-    /// <summary>Generation of the assignment that this configuration belongs to.</summary>
+    /// <summary>Identifies the assignment of the instance to this node for which the configuration was built.</summary>
     public required long Generation { get; init; }
 
     public required long SpecVersion { get; init; }
@@ -44,8 +44,8 @@ public sealed record Configuration
     public IReadOnlyDictionary<string, string> Secrets { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Hashes for detecting configuration changes. Each file with a reload signal or command has its own hash, keyed by path. One
-    /// further hash covers all settings that require a restart.
+    /// Hashes for detecting configuration changes. Each file that can be reloaded has its own hash, keyed by path. One more hash
+    /// covers all settings that require a restart.
     /// </summary>
     public ImmutableSortedDictionary<string, string> ContentHashes { get; init; } = NoHashes;
 
@@ -55,13 +55,15 @@ public sealed record Configuration
     /// <summary>The reason why the instance cannot start, or empty.</summary>
     public string Error { get; init; } = "";
 
-    /// <summary>A warning that does not prevent a start, such as a file that could not be rendered again.</summary>
+    /// <summary>
+    /// A problem that does not prevent the instance from starting, such as a template that could not be rendered again.
+    /// </summary>
     public string Warning { get; init; } = "";
 
     /// <summary>The code for <see cref="Error"/>.</summary>
     public StatusReason ErrorCode { get; init; }
 
-    /// <summary>The code for <see cref="Warning"/>.</summary>
+    /// <summary>The machine-readable code for <see cref="Warning"/>.</summary>
     public StatusReason WarningCode { get; init; }
 
     public static bool IsNeededBy(ComponentSpec spec) =>

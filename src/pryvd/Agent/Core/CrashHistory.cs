@@ -18,9 +18,8 @@ namespace Pryvd.Agent.Core;
 public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes, bool IsLoop, long NextAtMs)
 {
     /// <summary>
-    /// Number of consecutive starts that never pass a health check, after which an instance counts as being in a crash loop. A
-    /// separate limit is needed because each such start takes a long time to fail. The normal limit on crashes per time window
-    /// would never be reached.
+    /// An instance is in a crash loop after this many starts in a row that never become healthy. Such starts fail so slowly that
+    /// they would never reach the normal limit of crashes per time window.
     /// </summary>
     private const int MaxNeverHealthy = 2;
 
@@ -60,8 +59,8 @@ public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes
     }
 
     /// <summary>
-    /// How long an instance in a crash loop must run before it counts as healthy again. The duration is the longest interval
-    /// between crashes that still counts as a crash loop.
+    /// How long an instance in a crash loop must run to count as healthy again. This is the loop's time window divided by its
+    /// number of crashes.
     /// </summary>
     public static int StableAfterMs(RestartPolicy policy) => policy.LoopWindowMs / Math.Max(1, policy.LoopCrashes);
 }

@@ -13,7 +13,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Null when the instance is not assigned to this node.</summary>
     public Assignment? Assignment { get; init; }
 
-    /// <summary>The version that the assignment requires.</summary>
+    /// <summary>The component version that the instance should run.</summary>
     public VersionKey? Version { get; init; }
 
     /// <summary>The most recently loaded configuration, possibly for a previous assignment. Null until the first load.</summary>
@@ -24,7 +24,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
         LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Assignment!)) ? last : null;
 
     /// <summary>
-    /// The <see cref="Core.Configuration.ContentHashes"/> that the instance's current or last process has received.
+    /// The hashes of the configuration files that the instance's current or last process has received
+    /// (<see cref="Core.Configuration.ContentHashes"/>).
     /// </summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Core.Configuration.NoHashes;
 
@@ -34,7 +35,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>The reason why the current process could not be notified of changed files.</summary>
     public string ReloadError { get; init; } = "";
 
-    /// <summary>The instance's status as recorded in the cluster state for the current assignment.</summary>
+    /// <summary>The status that the cluster has recorded for the instance since it was last assigned.</summary>
     public InstanceStatus? Recorded { get; init; }
 
     /// <summary>The live processes, oldest first. More than one process is an error that reconciliation corrects.</summary>
@@ -58,29 +59,32 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public long? ListeningRun { get; init; }
 
     /// <summary>
-    /// Whether requests should be routed to this process. Tracked only if the instance consists of several programs (parts), or
-    /// if updates start the new process before stopping the old one.
+    /// Whether requests should be routed to this process. Tracked only for instances that run several programs, or whose updates
+    /// start the new process before stopping the old one.
     /// </summary>
     public bool Serves { get; init; }
 
     /// <summary>
-    /// Id of the temporary replacement process (stand-in) that is healthy and listening, and the time at which it reached that
-    /// state.
+    /// The id of the temporary process that serves requests during an update, and the time since which it has been healthy and
+    /// listening.
     /// </summary>
     public (long Run, long SinceMs)? HealthySince { get; init; }
 
     /// <summary>
-    /// Id of the temporary replacement process (stand-in) that has been healthy long enough to receive requests.
+    /// Id of the temporary process that replaces the instance during an update, once it has been healthy long enough to receive
+    /// requests.
     /// </summary>
     public long? ProvenRun { get; init; }
 
     /// <summary>
-    /// The reason why the temporary replacement process (stand-in) failed. The process is not started again until the assignment
-    /// changes.
+    /// Why the temporary process that serves requests during an update failed. It is not started again until the instance's
+    /// assignment changes.
     /// </summary>
     public FailedAttempt? StandInFailure { get; init; }
 
-    /// <summary>The version and restart counter for which the 'release' hook was skipped as unnecessary.</summary>
+    /// <summary>
+    /// The component version and the restart count at which the 'release' hook was skipped because it was not needed.
+    /// </summary>
     public (long Version, long Restart)? SkippedRelease { get; init; }
 
     /// <summary>Ids of the processes that were asked to stop.</summary>
@@ -97,7 +101,9 @@ public sealed record InstanceRuntime(InstanceId Instance)
 
     public DriverInstance? LastEnd { get; init; }
 
-    /// <summary>Id of the last process whose exit was evaluated for the restart counter.</summary>
+    /// <summary>
+    /// Id of the last exited process that was considered for the restart count, so that no exit is counted twice.
+    /// </summary>
     public long? LastCountedRun { get; init; }
 
     /// <summary>Id of the process that is being started.</summary>
@@ -133,13 +139,13 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public HealthResult? StoppedUnhealthy { get; init; }
 
     /// <summary>
-    /// The role that the replica is currently switching to. The switch either notifies the running process or copies the data
-    /// from the primary.
+    /// The role that the replica is switching to. During the switch, the running process is notified or the data is copied from
+    /// the primary.
     /// </summary>
     public string? PendingRole { get; init; }
 
     /// <summary>
-    /// The replica role for which the data has already been copied from the primary, as a <see cref="RoleInfo.Fingerprint"/>.
+    /// The role (a <see cref="RoleInfo.Fingerprint"/>) in which this replica last copied its data from the primary.
     /// </summary>
     public string? SyncedRole { get; init; }
 
@@ -154,10 +160,10 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Id of the process whose health checks are active.</summary>
     public long? Watched { get; init; }
 
-    /// <summary>Id of the process whose version is being verified.</summary>
+    /// <summary>Id of the process on which an update's verification check is running.</summary>
     public long? Verifying { get; init; }
 
-    /// <summary>The result of the version verification, and the process that it applies to.</summary>
+    /// <summary>The result of an update's verification check, and the process that was checked.</summary>
     public HealthResult? Verified { get; init; }
 
     /// <summary>Whether the data folder may contain data of users who were removed from the instance.</summary>
@@ -187,15 +193,15 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public bool IsIdle => Alive.Count == 0 && Starting is null;
 
     /// <summary>
-    /// Whether the instance must run once per boot and has not run since the last boot. The process driver reports exit times
-    /// only for the current boot, so a missing exit time means that the instance has not run yet.
+    /// Whether the instance must run once per boot and has not run since the last boot. Exit times are known only for the current
+    /// boot, so a missing exit time means that it has not run yet.
     /// </summary>
     public bool AwaitsBoot =>
         Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
 
     /// <summary>
-    /// The latest lease expiry that may apply to the instance, on CLOCK_BOOTTIME. Considers the leases that the driver reported,
-    /// requested renewals and any inherited lease.
+    /// The latest time at which any lease of the instance may expire, on CLOCK_BOOTTIME. Includes renewals in progress and a
+    /// lease from before this node was reinstalled.
     /// </summary>
     public long LeasedUntilMs =>
         Math.Max(
@@ -223,10 +229,12 @@ public sealed record InstanceRuntime(InstanceId Instance)
             LastEnd = LastEnd is { } last && last.Run > run.Run ? last : run,
         };
 
-    /// <summary>Whether a process belongs to the current assignment, regardless of its version.</summary>
+    /// <summary>
+    /// Whether a process was started for the instance's current placement on this node, whatever version it runs.
+    /// </summary>
     public bool BelongsToAssignment(DriverInstance run) => Assignment is { } assignment && assignment.Covers(run.Generation);
 
-    /// <summary>Whether a process exactly matches the assignment.</summary>
+    /// <summary>Whether a process runs the required component version and needs no restart.</summary>
     public bool IsUpToDate(DriverInstance run) =>
         Assignment is { } assignment
         && BelongsToAssignment(run)
@@ -243,8 +251,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
         && hash != notified;
 
     /// <summary>
-    /// Whether the current process was allowed to keep running when its instance was last restarted. If the configuration changes
-    /// afterwards, the change takes effect at the next restart.
+    /// Whether this process was left running when the rest of its instance last restarted. Later configuration changes then wait
+    /// for the next restart.
     /// </summary>
     private bool IsRestartSkipped(Assignment assignment) =>
         assignment.RestartsChanged
@@ -255,8 +263,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
 
 /// <summary>The status of an instance's data folder or scratch folder.</summary>
 /// <param name="RecheckAtMs">
-/// When the folder should be checked again. If the folder is ready, the check is postponed until the first instance start after
-/// this time.
+/// When the folder should be checked again. A folder that is ready is checked only when the instance next starts after this time.
 /// </param>
 public sealed record FolderStatus(FolderStage Stage, string Reason, int Failures, long RecheckAtMs)
 {
@@ -314,13 +321,10 @@ public sealed record LocalStatus(
 
     public StatusReason ReasonCode { get; init; }
 
-    /// <summary>
-    /// The ports that are serving requests. Set only in the status of a whole instance, not in the status of one of its programs
-    /// (parts).
-    /// </summary>
+    /// <summary>The ports that are serving requests. Set only for a whole instance, not for its individual programs.</summary>
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
-    /// <summary>The names of the instance's programs (parts) that have failed and are not retried, separated by spaces.</summary>
+    /// <summary>The names of the instance's programs that have failed and will not be restarted, separated by spaces.</summary>
     public string FailedParts { get; init; } = "";
 
     /// <summary>

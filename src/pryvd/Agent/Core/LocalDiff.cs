@@ -17,7 +17,7 @@ public enum LocalAction
     /// <summary>Tells the instance to delete the data of removed users.</summary>
     DeleteRemovedUsers,
 
-    /// <summary>Runs the 'thaw' hook on data that may be frozen.</summary>
+    /// <summary>Runs the 'thaw' hook, because writes to the data may still be blocked.</summary>
     Thaw,
 
     /// <summary>Tells a stopped replica to copy its data from the primary.</summary>
@@ -29,7 +29,7 @@ public enum LocalAction
 }
 
 /// <summary>The next action for an instance, and the status to report.</summary>
-/// <param name="State">Null to retain the previous status.</param>
+/// <param name="State">The instance state to report, or null to keep the previous status.</param>
 /// <param name="WakeAtMs">When to evaluate again even without an event, on CLOCK_BOOTTIME.</param>
 /// <param name="Run">Id of the process that <see cref="LocalAction.Stop"/> applies to.</param>
 public sealed record LocalStep(LocalAction Action, InstanceState? State, string Detail, long? WakeAtMs = null, long Run = 0)
@@ -67,7 +67,7 @@ public static class LocalDiff
 
     /// <summary>Returns the next step for an instance.</summary>
     /// <param name="version">Status of the version that the assignment requires.</param>
-    /// <param name="stamp">Epoch and generation of the assignment.</param>
+    /// <param name="stamp">Identifies this placement of the instance, by cluster epoch and generation.</param>
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
     public static LocalStep NextStep(InstanceRuntime runtime, VersionInstallState version, AssignmentStamp stamp, long nowMs) =>
         runtime switch
@@ -95,8 +95,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Returns the next action for an instance that should be stopped. If a job has copied the instance's data to this node, the
-    /// data is still moved into the instance's data folder, even if the instance never starts on this node.
+    /// Returns the next action for an instance that should be stopped. Data that was just copied from another node is still moved
+    /// into the instance's data folder, even if the instance never starts here.
     /// </summary>
     private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) =>
         runtime.Alive.Count > 0
@@ -110,8 +110,8 @@ public static class LocalDiff
                 );
 
     /// <summary>
-    /// Returns the next action for an instance that stays stopped until a job has copied its data. The data folder is still
-    /// checked during the wait, because the copy could never finish if the data were lost.
+    /// Returns the next action for an instance that is stopped until a job has copied its data. The data folder is still checked
+    /// meanwhile, because the copy would never finish if the data were lost.
     /// </summary>
     private static LocalStep AwaitCopy(InstanceRuntime runtime, long nowMs)
     {
@@ -348,9 +348,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Returns the instance's status based on the verification check of a newly deployed version. If the check fails, the
-    /// instance is reported as unhealthy, so that it receives no traffic. The process is not restarted, because the check would
-    /// fail again.
+    /// Returns the instance's status based on the check that verifies a newly deployed version. If the check fails, the instance
+    /// is reported as unhealthy and receives no traffic. It is not restarted, because the check would fail again.
     /// </summary>
     private static LocalStep Verified(InstanceRuntime runtime, DriverInstance run) =>
         runtime switch
@@ -382,8 +381,8 @@ public static class LocalDiff
             };
 
     /// <summary>
-    /// Whether to report the previously recorded status. This applies to a process that survived a daemon restart, until its
-    /// health checks return a result.
+    /// Whether to keep reporting the status that the cluster last recorded. True for a process that survived a daemon restart and
+    /// has no new health check result yet.
     /// </summary>
     private static bool KeepsRecordedStatus(InstanceRuntime runtime, DriverInstance run) =>
         runtime.AdoptedRun == run.Run
@@ -455,9 +454,9 @@ public static class LocalDiff
         );
 
     /// <summary>
-    /// Whether a release step (a one-time command such as a migration) can be skipped after a rollback. Like the 'release' hook,
-    /// the step already succeeded when the restored version was first deployed. A step that uses a shared folder runs again,
-    /// because the newer version may have changed that folder.
+    /// Whether a release step, such as a migration, can be skipped after a rollback. It already succeeded when the restored
+    /// version was first deployed. A step that uses a shared folder runs again, because the newer version may have changed that
+    /// folder.
     /// </summary>
     private static bool IsRolledBackStep(InstanceRuntime runtime, Assignment assignment) =>
         runtime.LastEnd is { } last
@@ -477,10 +476,7 @@ public static class LocalDiff
         && runtime is { IsIdle: true, AwaitsBoot: false }
         && (runtime.Crashes.Failures > retries || RunOnce.HasFailedPermanently(assignment, runtime.Recorded));
 
-    /// <summary>
-    /// Lets the component version be installed while the instance's folder is not ready yet, because disk space is lacking or its
-    /// data has not arrived.
-    /// </summary>
+    /// <summary>Installs the component version while the instance waits for disk space or for its data to arrive.</summary>
     private static LocalStep? InstallWhileWaiting(InstanceRuntime runtime, VersionInstallState version, long nowMs) =>
         runtime.Folder is { Stage: FolderStage.Failed, RecheckAtMs: var recheckAtMs }
         && nowMs < recheckAtMs

@@ -6,13 +6,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>This node's assignments, read from the local copy of the cluster state at one log index.</summary>
+/// <summary>The instances assigned to this node, as of one Raft log index.</summary>
 /// <param name="IsNodeKnown">Whether the cluster state includes this node. If false, the node is still catching up and its
 /// assignments are unknown.</param>
 /// <param name="Mine">
 /// The assignments for this node. An instance that consists of several programs (parts) has one assignment per program.
 /// </param>
-/// <param name="Recorded">The statuses that the cluster has recorded for the current generation of each assignment.</param>
+/// <param name="Recorded">
+/// The status that the cluster has recorded for each instance. Statuses from earlier assignments are left out.
+/// </param>
 /// <param name="MaxLeaseMs">
 /// Maximum time for which a lease that was granted to this node earlier can remain valid, as measured on any node's clock.
 /// </param>
@@ -35,7 +37,8 @@ public sealed record NodeAssignments(
     );
 
     /// <summary>
-    /// Whether the cluster stores reason codes with instance statuses. Requires command set version 5 or later.
+    /// Whether instance statuses in the cluster state can include a machine-readable reason code. Requires version 5 of the Raft
+    /// command set.
     /// </summary>
     public bool RecordsNotes { get; init; }
 
@@ -72,8 +75,8 @@ public sealed record NodeAssignments(
     }
 
     /// <summary>
-    /// Splits an instance's assignment into one assignment per process: one for each part, one for the 'release' hook, and one
-    /// for each temporary replacement process (stand-in).
+    /// Splits an instance's assignment into one per process: each service, the 'release' hook, and each temporary process that
+    /// serves requests during an update.
     /// </summary>
     public static IEnumerable<Assignment> ProgramsOf(Assignment assignment)
     {
@@ -82,8 +85,8 @@ public sealed record NodeAssignments(
     }
 
     /// <summary>
-    /// Creates an empty set of assignments for a node that was removed from the cluster. This set overrides the node's local copy
-    /// of the cluster state.
+    /// Creates an empty set of assignments for a node that was removed from the cluster. It is used instead of the assignments in
+    /// the node's own copy of the cluster state.
     /// </summary>
     public static NodeAssignments ForRemovedNode(Epoch epoch, LogIndex applied) =>
         None with
@@ -94,7 +97,7 @@ public sealed record NodeAssignments(
         };
 
     /// <summary>
-    /// Whether both objects contain the same assignments and recorded statuses. Other changes in the cluster state are ignored.
+    /// Whether both objects have the same instance assignments and statuses. The rest of the cluster state is ignored.
     /// </summary>
     public bool IsEquivalentTo(NodeAssignments other) =>
         Epoch == other.Epoch

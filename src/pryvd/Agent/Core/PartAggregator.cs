@@ -31,10 +31,10 @@ internal static class PartAggregator
         InstanceState.DataLost,
     ];
 
-    /// <summary>Returns one state per instance, combined from the states of its programs (parts).</summary>
+    /// <summary>Combines the states of each instance's programs into one state per instance.</summary>
     /// <param name="all">
-    /// The states of all programs (parts), with those of the same instance next to each other. A program without an assignment
-    /// belongs to a previous version, or to an instance that is no longer on this node.
+    /// The states of all programs, grouped by instance. A program has no assignment if it belongs to a previous version, or if
+    /// its instance has left this node.
     /// </param>
     public static IEnumerable<InstanceRuntime> Aggregate(IEnumerable<InstanceRuntime> all)
     {
@@ -61,9 +61,8 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Derives the status of one program (part) from the status that the cluster has recorded for its whole instance. The part
-    /// may still be running an earlier version. The result contains only this part's status text, and is not marked as failed if
-    /// only another part has failed permanently.
+    /// Extracts one program's status from the status of its whole instance. The result has only this program's text, and is not
+    /// failed if only another program has failed permanently. The program may still run an earlier version.
     /// </summary>
     public static InstanceStatus StatusOfPart(InstanceStatus status, Assignment assignment)
     {
@@ -89,15 +88,15 @@ internal static class PartAggregator
         };
     }
 
-    /// <summary>Whether this program (part) has failed permanently, according to the status of its instance.</summary>
+    /// <summary>Whether the instance's status says that this one of its programs has failed permanently.</summary>
     private static bool HasFailed(Assignment part, InstanceStatus status, string detail) =>
         status.FailedParts.Length > 0
             ? status.FailedParts.Split(' ').Contains(part.Instance.Part)
             : !Model.LegacyPhrases.IsWaitingPart(detail);
 
     /// <summary>
-    /// Extracts the status text of one program (part) from the combined text that <see cref="DescribePart"/> produced. Empty if
-    /// the program is not mentioned.
+    /// Extracts one program's status from the instance's combined status text (see <see cref="DescribePart"/>). Empty if the text
+    /// does not mention the program.
     /// </summary>
     private static string DetailOf(Assignment part, string all)
     {
@@ -140,8 +139,8 @@ internal static class PartAggregator
             ? parent
             : parent with
             {
-                // Counts leftover processes as part of the instance, because they may still write data. No other node may take
-                // over the instance or its data until they have exited (invariant 7).
+                // Leftover processes may still write data, so count them as part of the instance. No other node may take over
+                // until they have exited (invariant 7 in docs/promises.md).
                 Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
                 Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
                 RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.RequestedLeaseEndMs)),
@@ -159,8 +158,8 @@ internal static class PartAggregator
     /// <summary>Returns the ports that are serving requests even though the instance's overall state is not healthy.</summary>
     private static ServedPorts ServedPortsOf(InstanceRuntime instance, List<InstanceRuntime> group)
     {
-        // A replica serves requests only after it has taken on its role as primary or follower. No program serves requests while
-        // its data may be frozen or may include data of removed users.
+        // A replica serves requests only once it is primary or follower. No program serves while its writes may be frozen, or
+        // while it may hold data of removed users.
         var isHealthy = instance.Status!.State == InstanceState.Healthy;
         if (!isHealthy && (instance.Assignment!.Spec.IsReplicated || group.Exists(MayHaveUnfitData)))
         {
@@ -178,17 +177,15 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Whether a program (part) must not serve requests yet, because its data may still be frozen or may include data of removed
-    /// users. Also true if the data has not been checked yet.
+    /// Whether a program must not serve requests yet, because its data may be frozen, may include removed users, or is still
+    /// unchecked.
     /// </summary>
     private static bool MayHaveUnfitData(InstanceRuntime part) =>
         part.Assignment is { IsAuxiliary: false, Spec.Hooks: var hooks }
         && (hooks.ContainsKey(HookNames.Thaw) || hooks.ContainsKey(HookNames.Delete))
         && (part.NeedsThaw || part.HasRemovedUsers || part is { Current: null, LastEnd: null });
 
-    /// <summary>
-    /// Whether a program (part) is still running the previous version and is healthy, while the new version is being prepared.
-    /// </summary>
+    /// <summary>Whether a program is still healthy on the previous version while the new version is being prepared.</summary>
     private static bool StillRunsPrevious(InstanceRuntime part) =>
         part is { Status.State: InstanceState.Healthy, Current: { } run } && !part.IsUpToDate(run);
 
@@ -218,8 +215,8 @@ internal static class PartAggregator
         counted = isDone ? parts : counted;
         if (counted.Exists(StillRunsPrevious))
         {
-            // Leaves the new version's release steps, such as migrations, out of the instance's status. Their progress is already
-            // shown in the status of the programs that wait for them.
+            // Leave migrations and similar one-off steps out of the instance's status. The programs that wait for them already
+            // show their progress.
             counted =
             [
                 .. counted
@@ -258,7 +255,9 @@ internal static class PartAggregator
                 LocalStatus.MaxDetail
             );
 
-    /// <summary>Returns the reason code of the first program (part) that is mentioned in the instance's status text.</summary>
+    /// <summary>
+    /// Returns the reason code for the whole instance. It comes from the first program that the instance's status text mentions.
+    /// </summary>
     private static StatusReason ReasonOf(List<LocalStatus> parts)
     {
         if (parts.Exists(part => part.ReasonCode == StatusReason.GivenUp))

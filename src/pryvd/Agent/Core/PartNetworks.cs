@@ -18,8 +18,7 @@ internal static class PartNetworks
     public static bool IsIsolated(Assignment assignment) => assignment.Parent is not null && IsIsolated(assignment.Spec);
 
     /// <summary>
-    /// Returns the container network settings for one program (part) of an instance, or null if the program uses the node's
-    /// network.
+    /// Returns the container network settings for one of an instance's programs, or null if the program uses the node's network.
     /// </summary>
     public static ContainerNetwork? For(Assignment assignment, AgentSelf self) =>
         !IsIsolated(assignment)
@@ -36,8 +35,7 @@ internal static class PartNetworks
                 [
                     .. assignment
                         .Spec.Ports.Where(port => port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment))
-                        // Publishes no ports for a cloned component that is isolated from the network, because the guard process
-                        // forwards its ports instead.
+                        // A clone that is cut off from the network publishes no ports. The guard process forwards them instead.
                         .Where(_ => assignment.Spec.Cloned is not { IsIsolated: true })
                         .SelectMany(port =>
                             HostsOf(port, self)
@@ -75,9 +73,8 @@ internal static class PartNetworks
             : number;
 
     /// <summary>
-    /// Returns the names of the auxiliary containers, which run the 'release' hook and the temporary replacement processes
-    /// (stand-ins). Each of them needs its own IP address, because they can run at the same time. Their addresses are allocated
-    /// after the addresses of the parts.
+    /// Returns the names of the helper containers: those that run the 'release' hook or serve requests during an update. Helpers
+    /// can run at the same time, so each needs its own IP address. They get their addresses after the regular containers.
     /// </summary>
     private static IEnumerable<string> AuxiliaryNames(Assignment assignment)
     {
@@ -91,8 +88,8 @@ internal static class PartNetworks
     }
 
     /// <summary>
-    /// Returns the name of the program (part) whose ports this container publishes. A temporary container that serves requests
-    /// during an update publishes the ports of the program that it replaces.
+    /// Returns the name of the service whose ports this container publishes. A temporary container in an update publishes the
+    /// ports of the service that it replaces.
     /// </summary>
     private static string PublisherOf(Assignment assignment) =>
         assignment.IsStandIn ? assignment.Owner.Part : assignment.Instance.Part;
@@ -109,8 +106,8 @@ internal static class PartNetworks
             : port.Part;
 
     /// <summary>
-    /// Returns the address (PRYVD_BIND) at which containers reach programs that run directly on the host. Empty for a loopback or
-    /// IPv6 address, which containers cannot reach.
+    /// Returns the address (PRYVD_BIND) at which containers reach programs on the host. Empty if it is a loopback or IPv6
+    /// address, which containers cannot reach.
     /// </summary>
     private static string NodeOf(AgentSelf self) =>
         self.Bind.StartsWith(LoopbackPrefix, StringComparison.Ordinal) || self.Bind.Contains(':', StringComparison.Ordinal)

@@ -8,7 +8,7 @@ namespace Pryvd.Agent.Core;
 /// Schedules this node's status reports to the leader. Only one report is in flight at a time. Changes that occur in the meantime
 /// are sent as soon as the leader has replied.
 /// </summary>
-/// <param name="Sequence">Number of the last report sent.</param>
+/// <param name="Sequence">The sequence number of the last report that was sent to the leader.</param>
 /// <param name="SentAtMs">When the last report was sent, on CLOCK_BOOTTIME. Leases are counted from this time.</param>
 /// <param name="NextAtMs">When the next report is due.</param>
 /// <param name="IntervalMs">The interval that the leader last specified.</param>
@@ -37,7 +37,7 @@ public sealed record ReportSchedule(
     private const int MinTimeoutMs = 500;
     private const int MaxTimeoutMs = 3_000;
 
-    /// <summary>Hash of the leader's list of the data folders on this node, taken from the leader's last reply.</summary>
+    /// <summary>A hash of the data folders that the leader believes this node has, from the leader's last reply.</summary>
     private long LeaderHomesHash { get; init; }
 
     /// <summary>
@@ -72,8 +72,8 @@ public sealed record ReportSchedule(
     /// <summary>Applies the leader's reply.</summary>
     /// <param name="intervalMs">Time until the next report, as specified by the leader.</param>
     /// <param name="leaderHomesHash">
-    /// Hash of the leader's list of this node's data folders. A newly elected leader does not have this list but needs it for
-    /// planning. In that case, the next report is sent immediately.
+    /// Hash of this node's data folder list as the leader knows it, or 0 if the leader has no list. A new leader needs the list
+    /// for planning, so the next report is then sent immediately.
     /// </param>
     public ReportSchedule Answered(int intervalMs, long leaderHomesHash) =>
         this with
@@ -85,7 +85,7 @@ public sealed record ReportSchedule(
             NextAtMs = SentAtMs + (intervalMs <= 0 ? IntervalMs : Math.Clamp(intervalMs, MinIntervalMs, MaxIntervalMs)),
         };
 
-    /// <param name="nowMs">CLOCK_BOOTTIME.</param>
+    /// <param name="nowMs">The current time in milliseconds, from CLOCK_BOOTTIME.</param>
     public ReportSchedule Failed(long nowMs) =>
         this with
         {
@@ -93,7 +93,7 @@ public sealed record ReportSchedule(
             NextAtMs = nowMs + Math.Min(IntervalMs, MinTimeoutMs),
         };
 
-    /// <summary>Builds the report from the current state.</summary>
+    /// <summary>Builds this node's status report for the leader.</summary>
     /// <param name="isListed">
     /// Whether the driver's process list has been read. Lease expiries can be reported only after that.
     /// </param>
@@ -141,9 +141,9 @@ public sealed record ReportSchedule(
     }
 
     /// <summary>
-    /// Whether the report to the leader requests a lease for the instance. A running instance requests its lease until it has
-    /// exited, so that the leader does not reassign it during a slow stop. An instance that should start also requests a lease,
-    /// unless the machine is shutting down.
+    /// Whether this node asks the leader for a lease for the instance. It does so until the instance has exited, so that the
+    /// leader does not reassign the instance during a slow stop. It also does so for an instance that should start, unless the
+    /// machine is shutting down.
     /// </summary>
     private bool IsClaimed(InstanceRuntime runtime, bool isListed) =>
         runtime.Assignment is { IsLeased: true } assignment
@@ -154,9 +154,8 @@ public sealed record ReportSchedule(
         );
 
     /// <summary>
-    /// Whether the instance's local status differs from the status that the cluster has recorded. If no status is recorded, the
-    /// cluster assumes that the instance is pending and not running. That assumption is wrong while a process of a previous
-    /// assignment is still alive.
+    /// Whether the instance's local status differs from the one that the cluster has recorded. No record means pending and not
+    /// running, which is wrong while an old process of the instance is still alive.
     /// </summary>
     private static bool DiffersFromRecord(InstanceRuntime runtime) =>
         runtime.Status is { } status
@@ -190,8 +189,7 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>
-    /// Writes the reason code into the status text as a fixed phrase, because version 0.4 nodes search the text for these
-    /// phrases. This compatibility code is needed until version 0.6.
+    /// Until 0.6: adds the reason to the status text as a fixed phrase, because nodes of version 0.4 search the text for it.
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {

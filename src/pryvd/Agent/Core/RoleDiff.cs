@@ -21,7 +21,8 @@ internal static class RoleDiff
 
         if (runtime.Configuration is not { Role: { } role })
         {
-            // Health check results from the previous role do not apply to the new role.
+            // The replica's role is not known yet, so keep the recorded status. Health checks may still reflect its previous
+            // role.
             return runtime.Recorded is { } recorded && recorded.SpecVersion == run.SpecVersion
                 ? LocalStep.Status(recorded.State, recorded.Detail)
                 : LocalStep.Wait;
@@ -55,8 +56,8 @@ internal static class RoleDiff
     }
 
     /// <summary>
-    /// Returns the action that a follower replica needs before it starts, or null if it needs none. If there is no primary, the
-    /// follower starts with the data that it copied earlier, so that it can be promoted to primary.
+    /// Returns what a follower replica must do before it starts, or null. Without a primary, the follower starts with the data
+    /// that it already has, so that it can be promoted.
     /// </summary>
     public static LocalStep? BeforeStart(InstanceRuntime runtime)
     {

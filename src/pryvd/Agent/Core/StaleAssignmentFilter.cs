@@ -10,10 +10,12 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public static class StaleAssignmentFilter
 {
-    /// <summary>Returns the reason why the assignments cannot be accepted yet, or null if they can.</summary>
-    /// <param name="assignments">The assignments in the currently applied state.</param>
-    /// <param name="through">The epoch and generation of the newest assignment that this node has accepted so far.</param>
-    /// <param name="confirmed">Epoch and applied index of the leader that replied last, or null if none has.</param>
+    /// <summary>Returns why this node cannot act on the instance assignments yet, or null if it can.</summary>
+    /// <param name="assignments">The instances assigned to this node, according to its copy of the cluster state.</param>
+    /// <param name="through">Identifies the newest instance assignment that this node has accepted so far.</param>
+    /// <param name="confirmed">
+    /// The cluster epoch and applied log index in the last reply from a leader, or null if no leader has replied.
+    /// </param>
     public static string? FindRejection(
         NodeAssignments assignments,
         AssignmentStamp through,

@@ -5,13 +5,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Builds start requests and environments from assignments.</summary>
 public static class StartRequestBuilder
 {
     private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     /// <summary>Builds the request to start a process.</summary>
-    /// <param name="run">A process id higher than all earlier ids.</param>
+    /// <param name="run">An id for the new process, higher than all earlier ids.</param>
     /// <param name="leaseEndBootMs">The lease expiry, for leased instances.</param>
     /// <returns>The request. Its executable may still be relative to the artifact, or a name to look up on the search
     /// path.</returns>

@@ -15,7 +15,8 @@ public enum VersionStage
     Releasing,
 
     /// <summary>
-    /// The version is installed. Its release steps or its temporary replacement processes (stand-ins) are not ready yet.
+    /// The version is installed, but is still waiting for its release steps (such as migrations) or for the temporary processes
+    /// that serve requests during the update.
     /// </summary>
     Overlapping,
     Ready,
@@ -35,8 +36,8 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
     private const int LastDelayMs = 60_000;
 
     /// <summary>
-    /// Maximum number of attempts for prepare steps. The limit exists because these steps have side effects. Fetching is retried
-    /// indefinitely with backoff, because its failures are usually temporary.
+    /// Maximum number of attempts for a component's setup commands, which have side effects. Downloads are retried forever with
+    /// backoff, because their failures are usually temporary.
     /// </summary>
     private const int MaxPrepareFailures = 5;
 
@@ -47,8 +48,8 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
     public bool HasVolumes { get; init; }
 
     /// <summary>
-    /// Whether even a restart without a version change must wait until this installation is ready. The current process keeps
-    /// running during the wait.
+    /// Whether a restart must wait for this installation even if the version has not changed. The current process keeps running
+    /// in the meantime.
     /// </summary>
     public bool DelaysRestart { get; init; }
 

@@ -11,7 +11,7 @@ public enum VersionRetention
     Short,
 
     /// <summary>
-    /// The version is retained until the update has finished and all instances are healthy, in case of an automatic rollback.
+    /// Keep the version until the update has finished and all instances are healthy, in case it is rolled back automatically.
     /// </summary>
     UntilSettled,
 }
@@ -23,7 +23,7 @@ public static class VersionRetentionPolicy
 {
     /// <summary>Returns the retention of one version of a component.</summary>
     /// <param name="name">Name of the component.</param>
-    /// <param name="content">The version's <see cref="VersionKey.Content"/>.</param>
+    /// <param name="content">Identifies the content of the component version; see <see cref="VersionKey.Content"/>.</param>
     public static VersionRetention RetentionOf(ComponentTables running, string name, string content)
     {
         if (running.Components.GetValueOrDefault(name) is not { Deleting: false } component)

@@ -5,13 +5,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Manages the staging folder that receives an instance's data on the target node of a move. Only root can enter the staging
-/// folder's parent. This is necessary because each file gets its final owner as soon as it arrives, while root is still writing
-/// other files into the same folder.
+/// Manages the temporary folder into which an instance's data is copied when the instance moves to this node. Only root can enter
+/// its parent folder. This protects the copy, because each file gets its final owner while root is still writing other files.
 /// </summary>
 internal static class CopiedHome
 {
-    /// <summary>Depth of the folder of one program (part), counted from the instance's data folder: HOME/FOLDER/PART.</summary>
+    /// <summary>
+    /// Number of folder levels from an instance's data folder down to one program's folder, counting both: DATA/FOLDER/PROGRAM.
+    /// </summary>
     private const int LevelsOfPart = 3;
 
     /// <summary>Creates the private parent folder for the copied data.</summary>
@@ -45,8 +46,7 @@ internal static class CopiedHome
     }
 
     /// <summary>
-    /// Returns the staging folder whose copied data becomes the instance's data folder under this assignment. Returns null if
-    /// there is no such folder.
+    /// Returns the temporary folder with the data that a job copied to this node for the instance, or null if there is none.
     /// </summary>
     public static string? Find(AgentPaths paths, Assignment assignment) =>
         assignment.HomeJob == 0 || assignment.HomeFrom > 0
@@ -59,8 +59,8 @@ internal static class CopiedHome
             }.FirstOrDefault(Directory.Exists);
 
     /// <summary>
-    /// Returns the snapshot folders that backups have created for the data folder that contains the given path. In these
-    /// snapshots, files that have not changed for a long time are hard links to the original files.
+    /// Returns the backup snapshots of the data folder that contains the path. In a snapshot, files that have long been unchanged
+    /// are hard links to the originals.
     /// </summary>
     public static IEnumerable<string> BackupSnapshotsOf(string folder)
     {

@@ -13,7 +13,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Builds one record for each data folder below <c>homes</c>. A folder that cannot be classified is recorded as orphaned.
+/// Lists and classifies the data folders in this node's <c>homes</c> directory. A folder that cannot be classified is listed as
+/// orphaned.
 /// </summary>
 internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, NodeId node)
 {
@@ -27,7 +28,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     /// <summary>
     /// Determines the purpose of a data folder (live data, standby copy, staging and so on) from its name alone.
     /// </summary>
-    /// <param name="folder">The path below <c>homes</c>.</param>
+    /// <param name="folder">The folder's path, relative to the <c>homes</c> directory.</param>
     public static DataCopy Classify(NodeId node, string folder)
     {
         var orphan = new DataCopy
@@ -97,7 +98,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     public bool IsUnchanged(DataCopy copy) => Read(copy.Folder, MountTable.Read()).Contains(copy);
 
     /// <summary>
-    /// Adds the folder's size to the record. If the record has no timestamp, also adds the time of the last write.
+    /// Returns the copy with its size filled in. If it has no timestamp, also fills in the time of the last write.
     /// </summary>
     /// <param name="cancel">Cancels the measurement. The record is then returned unchanged.</param>
     public async Task<DataCopy> MeasureAsync(DataCopy copy, long nowMs, CancellationToken cancel)
@@ -139,7 +140,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         var copy = Classify(node, folder) with { Id = IdOf(folder, 0) };
         try
         {
-            // Skip the symbolic link that a move creates to its staging folder. The staging folder has its own record.
+            // Skip the symbolic link to a move's temporary folder. That folder is listed separately.
             if (FileStat.FromPath(path) is not { } stat || (!stat.IsFolder && CopyLinkName().IsMatch(folder)))
             {
                 return [];

@@ -5,13 +5,13 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>Carries out the decisions of <see cref="CopyPolicy.PlanRetention"/> on the folders of this node.</summary>
+/// <summary>Applies the result of <see cref="CopyPolicy.PlanRetention"/> to this node's data folders.</summary>
 internal sealed class CopyRetention(CopyCatalog catalog)
 {
     /// <summary>Folders whose cleanup failure was already logged, so that each failure is logged only once.</summary>
     private HashSet<string> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>The time since which this node has been running continuously, with no jump in the cluster's clock.</summary>
+    /// <summary>When this node last started or the cluster's clock last jumped, whichever is later.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
 
     /// <summary>Returns warnings for data folders that are no longer in use but may contain an instance's last writes.</summary>

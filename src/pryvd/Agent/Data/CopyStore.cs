@@ -54,11 +54,12 @@ internal static class CopyStore
     }
 
     /// <summary>
-    /// Moves a folder aside so that its path can be reused. If the folder has no expiry time, the retention policy assigns one
+    /// Renames a folder so that its path can be reused. If the folder has no expiry time yet, the retention policy sets one
     /// later.
     /// </summary>
-    /// <param name="home">The data folder next to which the renamed folder is placed. Null if the folder is itself the data
-    /// folder.</param>
+    /// <param name="home">
+    /// The renamed folder is placed next to this data folder. Null if the folder being renamed is itself the data folder.
+    /// </param>
     /// <returns>The new path, or null if the folder is empty or missing.</returns>
     public static string? PutAside(string folder, string? home = null)
     {
@@ -84,8 +85,8 @@ internal static class CopyStore
     public static void SetTerms(string folder, RetentionTerms terms) => WriteTerms(folder, folder, terms);
 
     /// <summary>
-    /// Moves a folder into place as the data folder of an instance. Any marker file in the folder is deleted, because the marker
-    /// may date from before the component's data was purged.
+    /// Makes a folder the data folder of an instance. pryvd's metadata file in the folder is deleted, because it may date from
+    /// before the component's data was purged.
     /// </summary>
     public static void Adopt(Action move, string home)
     {

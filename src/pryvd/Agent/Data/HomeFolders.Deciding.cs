@@ -19,7 +19,7 @@ internal sealed partial class HomeFolders
 
     /// <summary>Creates an empty data folder for the instance.</summary>
     /// <returns>
-    /// If the data folder contained files but no marker file, the folder to which these files were moved. Otherwise null.
+    /// Where the data folder's unrecognized files were moved to (files without a marker file), or null if there were none.
     /// </returns>
     /// <exception cref="IOException">The instance's data is not missing, or the folder cannot be created.</exception>
     public string? ResetToEmpty(Assignment assignment)
@@ -31,11 +31,12 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>Moves a local folder into place as the instance's data folder.</summary>
-    /// <param name="from">Absolute path. May be the data folder itself if only its marker file is missing.</param>
-    /// <param name="isHome">Whether an instance's data belongs on this node.</param>
-    /// <param name="marker">
-    /// The folder's marker file, as returned by <see cref="MarkerOf"/>. The marker file records how old the data is.
+    /// <param name="from">
+    /// Absolute path of the folder that holds the data. It may be the instance's data folder itself, if only the metadata file in
+    /// it is missing.
     /// </param>
+    /// <param name="isHome">Returns whether the given instance's data is supposed to be on this node.</param>
+    /// <param name="marker">The folder's metadata, as returned by <see cref="MarkerOf"/>. It shows how old the data is.</param>
     /// <exception cref="IOException">The instance's data is not missing, the folder cannot be adopted, or a disk operation
     /// failed.</exception>
     public void Adopt(Assignment assignment, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
@@ -45,7 +46,7 @@ internal sealed partial class HomeFolders
         {
             if (HomeMarker.Read(home) is not null)
             {
-                // The existing folder contains an older copy of the instance's data, so it is moved aside.
+                // The existing folder holds an older copy of the instance's data. Move it aside.
                 CopyStore.PutAside(home);
             }
 
@@ -55,8 +56,8 @@ internal sealed partial class HomeFolders
         // The data may come from another machine with different user ids.
         OwnershipMapper.Remap(home, assignment);
 
-        // The data may come from a backup that was taken while writes were frozen, so the 'thaw' hook must run before the
-        // instance accepts writes.
+        // The data may come from a backup that was taken while writes were blocked. The 'thaw' hook must therefore run to unblock
+        // them.
         new PendingThaws(paths).Write(assignment.Instance);
         HomeMarker.ForRestoredCopy(clusterId, assignment, clock.GetUtcNow(), marker).Write(home);
         Ensure(assignment with { HomeMade = true });
@@ -64,7 +65,9 @@ internal sealed partial class HomeFolders
 
     /// <summary>Checks that <see cref="Adopt"/> would accept the folder, without changing anything.</summary>
     /// <returns>The folder's normalized path.</returns>
-    /// <exception cref="IOException">The instance's data is not missing, or the folder cannot be adopted.</exception>
+    /// <exception cref="IOException">
+    /// The instance still has its data, or the folder cannot be used as its data folder.
+    /// </exception>
     public string RequireAdoptable(Assignment assignment, string from, Func<InstanceId, bool> isHome)
     {
         RequireLost(assignment);
@@ -87,8 +90,8 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Returns the folder's marker file if it belongs to this instance, and otherwise null. A marker file from another instance
-    /// or cluster is useless here, because it does not record which users were removed from this instance.
+    /// Reads the marker file that identifies a data folder. Returns null if the file belongs to another instance or cluster,
+    /// because it then says nothing about the users removed from this instance.
     /// </summary>
     public HomeMarker? MarkerOf(Assignment assignment, string folder) =>
         HomeMarker.TryRead(folder) is { } marker
@@ -98,7 +101,7 @@ internal sealed partial class HomeFolders
             ? marker
             : null;
 
-    /// <summary>Checks that the instance's data is missing.</summary>
+    /// <summary>Throws unless the instance's data is missing.</summary>
     /// <exception cref="IOException">The data exists, or the instance stores no persistent data.</exception>
     public void RequireLost(Assignment assignment)
     {

@@ -7,15 +7,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>An instance's data folder was created earlier, but its marker file is now missing.</summary>
+/// <summary>An instance's data folder was created earlier, but the metadata file that identifies it is now missing.</summary>
 internal sealed class DataLostException(string message) : Exception(message);
 
-/// <summary>A take-over has not finished copying data into an instance's data folder.</summary>
+/// <summary>The migration of a compose project has not finished copying its data into the instance's data folder.</summary>
 internal sealed class AwaitingTakeOverException(string message) : IOException(message);
 
 /// <summary>
-/// Manages the data folders of instances. A persistent folder (home) is created only if the assignment states that the instance
-/// has never had one. This class never deletes persistent folders. A scratch folder is created and deleted with its instance.
+/// Manages the data folders of instances. A persistent folder is created only if the cluster says that the instance never had
+/// one, and this class never deletes it. A scratch folder is created and deleted with its instance.
 /// </summary>
 internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, TimeProvider clock)
 {
@@ -78,8 +78,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Ensures that the folder of one program (part) exists inside the instance's data folder, which root owns. Folders for
-    /// containers are created later, when the container starts.
+    /// Creates the subfolder for one of the instance's programs if it is missing. The data folder that contains it is owned by
+    /// root. Subfolders for containers are created later, when the container starts.
     /// </summary>
     private string? EnsurePart(Assignment assignment, Assignment parent)
     {
@@ -140,8 +140,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Rejects a symbolic link that root does not own. The component could have created such a link earlier, when it was a single
-    /// program that owned the whole data folder.
+    /// Rejects a symbolic link that root does not own. An earlier version of the component may have owned the whole data folder
+    /// and created such a link.
     /// </summary>
     /// <exception cref="IOException">The path is a link owned by another user.</exception>
     private static void RequireNoForeignLink(string folder)
@@ -155,8 +155,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Lists the instances whose data folders are on this node, based on the marker file that identifies each folder. A folder
-    /// with an unreadable marker file is included, and the error is reported when the folder is used.
+    /// Lists the instances whose data folders are on this node, by reading the metadata file in each folder. A folder whose file
+    /// is unreadable is included; the error is reported when the folder is used.
     /// </summary>
     public HomeList All()
     {
@@ -291,8 +291,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Restricts a data folder to root, because root creates container folders inside it. The folder may previously have belonged
-    /// to another Unix user.
+    /// Makes a data folder accessible only to root, which creates the containers' folders inside it. The folder may have belonged
+    /// to another Unix user before.
     /// </summary>
     private static void RestrictToRoot(string folder)
     {
@@ -330,9 +330,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if ((assignment.HomeMade || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
-            // The data folder is a separately mounted disk, and its data is older than the assignment expects. Report an I/O
-            // error instead of data loss, because data loss would trigger an automatic failover to the standby. The mounted disk
-            // may hold newer data than the node's own disk.
+            // The folder is a separately mounted disk with older data than expected. Report an I/O error, because reporting data
+            // loss would trigger a failover to the standby copy. The mounted disk may hold newer data than the node's own disk.
             if (marker?.Generation < assignment.HomeFrom && FileStat.FromPath(folder) is { IsMountPoint: true })
             {
                 throw new IOException(lost);
@@ -366,8 +365,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Moves the data that a job delivered into the instance's data folder and writes its marker file. This happens only after
-    /// the job has assigned the instance to this node.
+    /// Moves data that a job copied here into the instance's data folder, and writes the marker file that identifies the folder.
+    /// Runs only after the job has assigned the instance to this node.
     /// </summary>
     /// <returns>A warning about data that was moved aside, or null.</returns>
     private string? InstallCopiedHome(Assignment assignment)
@@ -378,16 +377,15 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
-        // Ignores the staging folder if the data folder already holds the data from this job or a later one. An outdated staging
-        // folder can reappear when the disk is restored from an older image. It must not replace data that an operator has chosen
-        // since.
+        // Ignore the staging folder if the data folder already has the data from this job or a later one. An old staging folder
+        // can reappear when the disk is restored from an image. It must not replace data that an operator has chosen since.
         if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= assignment.HomeJob)
         {
             return null;
         }
 
-        // The data may have been copied while the instance's writes were frozen, so the 'thaw' hook must run before the instance
-        // accepts writes.
+        // The data may have been copied while the instance's writes were blocked. The 'thaw' hook must therefore run to unblock
+        // them.
         new PendingThaws(paths).Write(assignment.Instance);
         var marker = HomeMarker.Read(copied);
         var isOld =

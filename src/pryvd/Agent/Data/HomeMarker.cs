@@ -12,11 +12,14 @@ namespace Pryvd.Agent.Data;
 /// The marker file that identifies which instance a data folder belongs to. The file is stored inside the data folder. A missing
 /// marker file therefore reveals that a disk is not mounted or that the folder was emptied.
 /// </summary>
-/// <param name="Generation">Generation of the assignment under which the folder was created.</param>
-/// <param name="Job">Id of the job that moved the data to this node, or 0. A folder with a lower job id contains older
-/// data.</param>
-/// <param name="KeptUntil">When the old folder on the source node of a move will be deleted. Null for the active data
-/// folder.</param>
+/// <param name="Generation">The instance's generation (fencing token) when the folder was created.</param>
+/// <param name="Job">
+/// Id of the job that moved the data to this node, or 0. Of two folders of the same instance, the one with the lower job id has
+/// the older data.
+/// </param>
+/// <param name="KeptUntil">
+/// When this folder will be deleted, if the instance has moved to another node. Null while the folder is in use.
+/// </param>
 internal sealed partial record HomeMarker(
     string ClusterId,
     string Instance,
@@ -29,23 +32,23 @@ internal sealed partial record HomeMarker(
     public const string FileName = ".pryvd-home";
 
     /// <summary>
-    /// Placeholder generation for a data folder that receives its data before the instance is assigned. Purging a component
-    /// deletes folders with older generations, so the highest possible value protects this folder. The first assignment replaces
-    /// the placeholder with the real generation.
+    /// A placeholder generation number for a data folder that is filled before its instance is assigned to a node. The value is
+    /// the highest possible, because purging a component deletes the folders with lower numbers. The real number replaces it when
+    /// the instance is assigned.
     /// </summary>
     public const long NoAssignmentYet = long.MaxValue;
 
     private const int MaxBytes = 4_096;
 
     /// <summary>
-    /// The owner that the folder had before the 'user' key was added to the component file. Null if the component file has no
-    /// 'user' key, or has had one from the beginning.
+    /// The folder's Unix owner before the 'user' key was added to the component file. Null if that key is not set, or was set
+    /// from the start.
     /// </summary>
     public Owner? Before { get; init; }
 
     /// <summary>
-    /// Whether the component's Unix user owns the files in the folder, and not only the folder itself. pryvd 0.3 and earlier
-    /// changed only the owner of the folder.
+    /// Whether the files in the folder belong to the component's Unix user. pryvd 0.3 and earlier changed only the owner of the
+    /// folder, not of its files.
     /// </summary>
     public bool IsGiven { get; init; }
 
@@ -62,9 +65,8 @@ internal sealed partial record HomeMarker(
     public bool IsLeft { get; init; }
 
     /// <summary>
-    /// The log position up to which user removals have been applied to this folder. The folder holds no data of users who were
-    /// removed at or before this position (see <see cref="Model.Users.UserTombstone.RemovedAt"/>). Empty if unknown, as in marker
-    /// files written by version 0.3.
+    /// The folder holds no data of users who were removed up to this Raft log position (see
+    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>). Empty if unknown, as in files written by version 0.3.
     /// </summary>
     public string Left
     {
@@ -73,21 +75,20 @@ internal sealed partial record HomeMarker(
     }
 
     /// <summary>
-    /// Whether the data was restored from an earlier copy and may therefore include users who have since been removed.
+    /// True if the data was restored from an older copy. It may then include users who have since been removed.
     /// </summary>
     public bool IsReturned { get; init; }
 
     /// <summary>
-    /// The last component version that had a 'release' hook and was started on this data, as COMPONENT:VERSION. Null if there was
-    /// none, or if an older pryvd version wrote the marker.
+    /// The last version with a 'release' hook that ran on this data, as COMPONENT:VERSION. Null if there was none, or if an older
+    /// pryvd wrote this file.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Released { get; init; }
 
     /// <summary>
-    /// A log position used to detect that a removed user's name was given to a new user. If the current user with a name was
-    /// created at or before this position, the folder's data under that name is theirs (see
-    /// <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
+    /// A Raft log position, used to detect reused user names. A user created at or before this position owns the data that this
+    /// folder stores under the user's name (see <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
     /// </summary>
     public string Given
     {
@@ -105,17 +106,14 @@ internal sealed partial record HomeMarker(
     [JsonIgnore]
     public DateTimeOffset Lineage => ReplacedAt ?? MadeAt;
 
-    /// <summary>
-    /// Whether this marker file identifies the data folder that the assignment requires, rather than an outdated copy of the
-    /// folder.
-    /// </summary>
+    /// <summary>Whether this marker file belongs to the instance's current data folder, and not to an outdated copy.</summary>
     public bool IsHomeOf(Assignment assignment) =>
         Generation == NoAssignmentYet || CopyPolicy.MayStartFromHome(assignment, Job, Generation);
 
     /// <summary>
-    /// Marks the data as restored if the node restarted from an older disk image and the instance has not served requests since.
+    /// Marks the data as restored if the node's disk was reset to an older image and the instance has served no requests since.
     /// </summary>
-    /// <param name="disk">Null if the node never restarted from an older disk image.</param>
+    /// <param name="disk">Describes the restore of this node's disk from an older image, or null if that never happened.</param>
     public HomeMarker AdjustForOldDisk(OldDisk? disk) =>
         disk is not null && Generation < disk.Since.Value && UserTombstoneRow.IsBefore(Given, disk.Since)
             ? this with
@@ -136,7 +134,7 @@ internal sealed partial record HomeMarker(
 
         try
         {
-            // The marker file may not be a regular file, because the instance's programs can replace it with any kind of file.
+            // The instance can replace this file with anything, so it may not be a regular file.
             return
                 RegularFile.Read(path, MaxBytes) is { } content
                 && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
@@ -167,10 +165,10 @@ internal sealed partial record HomeMarker(
         new(clusterId, assignment.Instance.ToString(), assignment.Generation, now, assignment.HomeJob);
 
     /// <summary>
-    /// Creates the marker file for a data folder that was restored from a copy. The new marker keeps two facts from the copy's
-    /// marker: how old the data is, and which removed users have already been deleted from it.
+    /// Creates the metadata file for a data folder that was restored from a copy. It keeps two facts from the copy's metadata:
+    /// how old the data is, and which removed users have already been deleted from it.
     /// </summary>
-    /// <param name="copied">The marker file found in the restored data, or null.</param>
+    /// <param name="copied">The metadata file found in the restored data, or null.</param>
     public static HomeMarker ForRestoredCopy(string clusterId, Assignment assignment, DateTimeOffset now, HomeMarker? copied) =>
         Create(clusterId, assignment, copied?.MadeAt ?? now) with
         {

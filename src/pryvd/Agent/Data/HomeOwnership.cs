@@ -3,9 +3,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Makes the component's Unix user the owner of a program's folder and its contents. Only root can enter the folder during the
-/// change, and the owner of the folder itself is changed last. If the node crashes partway through, root still owns the folder,
-/// so the next start repeats the change.
+/// Makes the component's Unix user the owner of a program's folder and all its contents. During the change, root owns the folder
+/// and no other user can enter it. The folder itself gets its new owner last. After a crash, root therefore still owns it, and
+/// the next start repeats the change.
 /// </summary>
 internal static class HomeOwnership
 {
@@ -13,8 +13,10 @@ internal static class HomeOwnership
 
     /// <summary>Fixes the ownership before a start, while the instance is not running.</summary>
     /// <param name="folder">An existing folder.</param>
-    /// <param name="account">Null if the component names no user, in which case the original owners are restored.</param>
-    /// <param name="marker">The folder's marker file, or null if the folder is not an instance's persistent data folder.</param>
+    /// <param name="account">
+    /// The Unix account that should own the files. Null if the component names no account; the original owners are then restored.
+    /// </param>
+    /// <param name="marker">The folder's metadata file, or null if the folder does not store persistent instance data.</param>
     /// <exception cref="IOException">An owner could not be changed.</exception>
     public static void Ensure(string folder, UserAccount? account, HomeMarker? marker)
     {
@@ -37,7 +39,7 @@ internal static class HomeOwnership
         }
         else if (account is null && (originalOwners.IsSaved || isRecorded))
         {
-            // The list of original owners is not copied when an instance moves, so the list may have to be recreated.
+            // The saved list of original file owners is not copied when an instance moves, so it may have to be recreated.
             originalOwners.Save(marker?.Before);
             Change(folder, marker is null ? null : marker with { Before = null, IsGiven = false }, originalOwners.Restore);
         }

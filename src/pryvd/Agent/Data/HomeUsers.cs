@@ -3,12 +3,13 @@ using Pryvd.Model.Users;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Determines which removed users may still have data in an instance's data folder. To do so, compares the folder's marker file
-/// with the cluster's records of removed users. If the data was restored from a copy, the marker file describes the data as it
-/// was when the copy was made.
+/// Finds the removed users who may still have data in an instance's data folder. It compares the folder's metadata file with the
+/// cluster's list of removed users. For restored data, the metadata file dates from when the copy was made.
 /// </summary>
-/// <param name="Removed">Users removed from the instance since <see cref="HomeMarker.Left"/>, oldest first.</param>
-/// <param name="Find">Looks up an existing user by the lookup key of the user's name.</param>
+/// <param name="Removed">
+/// The users that were removed from the instance after the log position <see cref="HomeMarker.Left"/>, oldest first.
+/// </param>
+/// <param name="Find">Finds an existing user by normalized name.</param>
 /// <param name="HasCopy">Returns whether the instance stores a read-only copy of the given user's data.</param>
 internal sealed record HomeUsers(
     HomeMarker Marker,
@@ -22,8 +23,8 @@ internal sealed record HomeUsers(
     {
         get
         {
-            // The marker file has no log position if the folder is new or if an older pryvd version wrote the file. In that case,
-            // use the folder's creation time to skip users who were removed before the folder existed.
+            // The marker file has no log position if the folder is new or comes from an older pryvd version. Use the folder's
+            // creation time instead, to skip users who were removed before it existed.
             var createdMs = Marker.Left.Length > 0 ? 0 : Marker.MadeAt.ToUnixTimeMilliseconds();
             return
             [
@@ -36,25 +37,26 @@ internal sealed record HomeUsers(
     }
 
     /// <summary>
-    /// Whether the data stored under a removed user's name must be deleted. True if the instance holds no current user with that
-    /// name, or if the current user was created after the data was written.
+    /// Whether the data stored under a removed user's name must be deleted. It is kept only if this instance has a current user
+    /// with that name who already existed when the data was written.
     /// </summary>
     public bool ShouldDelete(UserTombstone removed) =>
         Find(removed.Key) is not { } current || !IsHere(current, removed) || WasCreatedLater(current, removed);
 
     /// <summary>
-    /// Whether a new user of this instance has the same name as a removed user, and this folder does not contain the new user's
-    /// data.
+    /// Whether a removed user's name now belongs to a new user of this instance, whose data is not in this folder.
     /// </summary>
     public bool IsNameReused(UserTombstone removed) =>
         Find(removed.Key) is { } current && IsHere(current, removed) && WasCreatedLater(current, removed);
 
     /// <summary>
-    /// Builds a removal record for a removed user whose name the cluster no longer stores. The name is taken from the component's
-    /// own list of users.
+    /// Rebuilds the record of a removed user whose name the cluster has discarded. The name comes from the component's own user
+    /// list.
     /// </summary>
-    /// <param name="unnamed">The record that represents all removed users whose names were discarded.</param>
-    /// <param name="key">The lookup key of the name.</param>
+    /// <param name="unnamed">
+    /// The single record that stands for all removed users whose names the cluster no longer stores.
+    /// </param>
+    /// <param name="key">The user's normalized name.</param>
     public UserTombstone Named(UserTombstone unnamed, string key, string name) =>
         unnamed with
         {
@@ -63,11 +65,11 @@ internal sealed record HomeUsers(
             RemovedAt = Marker.Given.Length > 0 ? Marker.Given : unnamed.RemovedAt,
         };
 
-    /// <summary>Returns the new content of the data folder's marker file after the data of removed users was deleted.</summary>
+    /// <summary>Returns the data folder's updated metadata after the data of removed users was deleted.</summary>
     /// <param name="until">
-    /// Log position up to which the data of removed users has been deleted. The position in the marker file never decreases.
+    /// The Raft log position up to which removed users' data was deleted. The saved position never decreases.
     /// </param>
-    /// <param name="servedUntil">See <see cref="MarkerAfterServing"/>.</param>
+    /// <param name="servedUntil">The Raft log position described at <see cref="MarkerAfterServing"/>.</param>
     public HomeMarker MarkerAfterCleanup(string until, string servedUntil) =>
         MarkerAfterServing(servedUntil) with
         {
@@ -76,12 +78,12 @@ internal sealed record HomeUsers(
         };
 
     /// <summary>
-    /// Returns the marker file content to write when the instance starts serving requests, even if data of removed users remains.
-    /// From then on, new data under a user name belongs to the existing user with that name, not to a removed user.
+    /// Returns the data folder's metadata to write when the instance starts serving requests, even if data of removed users
+    /// remains. From then on, new data under a user name belongs to the current user with that name.
     /// </summary>
     /// <param name="servedUntil">
-    /// A Raft log position. Users created up to this position are known to own the data stored under their names. For a user
-    /// created later, that data may belong to a removed user with the same name.
+    /// A Raft log position. A user created up to this position owns the data stored under the user's name. For a newer user, that
+    /// data may belong to a removed user with the same name.
     /// </param>
     public HomeMarker MarkerAfterServing(string servedUntil) =>
         Marker with
@@ -89,7 +91,7 @@ internal sealed record HomeUsers(
             Given = string.CompareOrdinal(servedUntil, Marker.Given) > 0 ? servedUntil : Marker.Given,
         };
 
-    /// <summary>Whether this data may include a removed user whose name the cluster no longer stores.</summary>
+    /// <summary>Whether this data folder may contain a removed user whose name the cluster has forgotten.</summary>
     private bool HasForgotten(UserTombstone unnamed) => string.CompareOrdinal(unnamed.RemovedAt, Marker.Given) > 0;
 
     private bool IsHere(User current, UserTombstone removed) => current.Home == removed.Instance.Ordinal || HasCopy(current.Key);

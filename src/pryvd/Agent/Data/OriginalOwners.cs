@@ -6,10 +6,10 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Records who owns the files in an instance's folder, before pryvd makes the component's Unix user their owner. If the 'user'
-/// key is later removed from the component file, the recorded owners are restored. This matters for programs that start as root
-/// and then switch to another user. The list is stored next to the folder, where the instance cannot modify it. Each entry is
-/// "USER GROUP PATH" followed by NUL. The first entry is the folder itself; the others are the files with a different owner.
+/// Saves the owners of an instance's files before pryvd hands the files to the Unix account in the 'user' key. If that key is
+/// removed later, the owners are restored. This matters for programs that start as root and then switch user. The list is stored
+/// next to the folder, out of the instance's reach. Each entry is "USER GROUP PATH" and a NUL. The folder itself comes first,
+/// then each file whose owner differs from the folder's.
 /// </summary>
 internal sealed class OriginalOwners(string folder)
 {
@@ -18,8 +18,8 @@ internal sealed class OriginalOwners(string folder)
     public bool IsSaved => File.Exists(_list);
 
     /// <summary>
-    /// Writes the list of owners. An existing list is not overwritten, because it records the owners from before the first
-    /// ownership change.
+    /// Saves the current owner of each file, so that the owners can be restored later. An existing list is not overwritten,
+    /// because it holds the original owners.
     /// </summary>
     /// <param name="owner">The folder's original owner, or null to use the current owner.</param>
     /// <exception cref="IOException">The list could not be written.</exception>

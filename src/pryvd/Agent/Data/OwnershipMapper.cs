@@ -20,15 +20,15 @@ internal static class OwnershipMapper
     /// user has on this node. Other files are left unchanged.
     /// </summary>
     /// <param name="home">A copy of the instance's data folder that is not in use yet.</param>
-    /// <exception cref="IOException">The user does not exist, or chown failed.</exception>
+    /// <exception cref="IOException">The Unix user does not exist, or chown failed.</exception>
     public static void Remap(string home, Assignment assignment)
     {
         foreach (var part in PartsWithUser(assignment))
         {
             var (folder, account) = (home + AgentPaths.SubfolderOf(part), UserAccount.Find(part.Spec.User!));
 
-            // The folder's current owner is the id that the instance's Unix user had on the previous node. This holds because
-            // pryvd makes that user the folder's owner at every start.
+            // pryvd makes the instance's Unix user the folder's owner at every start. The current owner id is therefore the id
+            // that this user had on the previous node.
             if (
                 FileStat.FromPath(folder) is { Owner: not 0 } previous
                 && (previous.Owner, previous.Group) != (account.User, account.Group)

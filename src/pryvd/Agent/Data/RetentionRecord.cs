@@ -6,8 +6,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// A file that stores the retention settings of a data folder that is no longer in use. The file is stored next to the folder. If
-/// the folder has a marker file, the expiry time is stored in the marker file instead, because version 0.4 reads it from there.
+/// A file next to an unused data folder that says how long to keep the folder. If the folder has a marker file, the expiry time
+/// goes there instead, because version 0.4 reads it from there.
 /// </summary>
 /// <param name="Inode">The folder's inode number, so that the record does not apply to a later folder with the same name.</param>
 internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms)
@@ -22,7 +22,7 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
     /// </summary>
     public static string PathOf(string folder) => $"{Path.GetDirectoryName(folder)}/.{Path.GetFileName(folder)}{Suffix}";
 
-    /// <summary>Returns a component's retention records whose data folders no longer exist.</summary>
+    /// <summary>Returns the files that set an expiry for data folders of the component that no longer exist.</summary>
     public static IEnumerable<string> Stale(string componentFolder) =>
         Directory
             .GetFiles(componentFolder, $".*{Suffix}")
@@ -60,7 +60,7 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
 }
 
 /// <summary>
-/// How long a retired data folder is retained, and why. The properties have the same meaning as in <see cref="DataCopy"/>.
+/// How long a data folder that is no longer in use is kept, and why. See <see cref="DataCopy"/> for the meaning of each property.
 /// </summary>
 internal sealed record RetentionTerms(CopyReason Reason, long? ExpiresMs, long TimeMs = 0, bool AwaitsHealth = false)
 {

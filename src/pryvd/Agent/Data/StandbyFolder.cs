@@ -18,7 +18,7 @@ internal sealed partial record StandbyFolder(string Path)
 {
     private const int MaxStateFileBytes = 4_096;
 
-    /// <summary>The value in the standby's state file that means "no directory tree".</summary>
+    /// <summary>Written to the standby's state file in place of a folder name if there is no such folder.</summary>
     private const string NoTree = "none";
 
     private static readonly string[] _trees = ["a", "b", "c"];
@@ -31,14 +31,14 @@ internal sealed partial record StandbyFolder(string Path)
     public string Work => $"{Path}/work";
 
     /// <summary>
-    /// The latest complete snapshot of the standby. Null if there is none yet, or if a failover has turned the snapshot into the
-    /// instance's data folder.
+    /// The latest complete snapshot in this standby copy. Null if there is none yet, or if it became the instance's data folder
+    /// in a failover.
     /// </summary>
     public CompleteCopy? Complete => Noted is { } recorded && Directory.Exists(TreeOf(recorded.Tree)) ? recorded : null;
 
     /// <summary>
-    /// The standby's snapshot from before the last component update, or null. This snapshot is retained even after a failover to
-    /// the standby.
+    /// The data snapshot that was taken before the component's last update, or null. It is kept even after the instance fails
+    /// over to this standby copy.
     /// </summary>
     public PreUpdateCopy? Kept => Noted?.Kept is { } preUpdate && Directory.Exists(TreeOf(preUpdate.Tree)) ? preUpdate : null;
 
@@ -48,8 +48,7 @@ internal sealed partial record StandbyFolder(string Path)
             : null;
 
     /// <summary>
-    /// When the folder will be deleted because this node no longer holds the instance's standby. Null while the standby is
-    /// active.
+    /// When this folder will be deleted. Null as long as this node is responsible for the instance's standby copy.
     /// </summary>
     public DateTimeOffset? ExpiresAt =>
         File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
@@ -75,24 +74,24 @@ internal sealed partial record StandbyFolder(string Path)
     public string TreeOf(string name) => $"{Path}/{name}";
 
     /// <summary>
-    /// Path of a sorted list of the instance's files, as of the last complete sync into the given directory tree. Each
-    /// NUL-terminated entry contains a file's id, change time and name.
+    /// Path of the sorted list of files from the last complete sync into the named folder. Each NUL-terminated entry has a file's
+    /// id, change time and name.
     /// </summary>
     public string FilesOf(string name) => $"{Path}/{name}.files";
 
     /// <summary>
-    /// Path of a file that lists which files in the given directory tree were modified by unfinished standby syncs. For these
-    /// files, the tree's main file list may be wrong.
+    /// Path of the file that lists the files that unfinished syncs have modified in this folder of the standby copy. The folder's
+    /// regular file list may be wrong about these files.
     /// </summary>
     public string TouchedOf(string name) => $"{Path}/{name}.touched";
 
     /// <summary>
-    /// Path of the manifest for one of the standby's directory trees. The manifest lists the tree's files and the hashes of their
+    /// Path of the manifest for one snapshot directory of the standby copy. The manifest lists the files and the hashes of their
     /// blocks.
     /// </summary>
     public string ManifestOf(string name) => $"{Work}/{name}.manifest";
 
-    /// <summary>The directory tree that the next standby sync updates.</summary>
+    /// <summary>The name of the folder that the next standby sync writes to.</summary>
     public string Next
     {
         get
@@ -103,10 +102,10 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Records on disk that a standby sync is about to modify a directory tree. If the machine crashes during the sync, recently
-    /// copied data may be lost. This record then makes the next sync compare the entire tree.
+    /// Records on disk that a sync is about to modify a folder of the standby copy. If the machine crashes during the sync,
+    /// recently copied data may be lost. The next sync then finds this record and compares all files.
     /// </summary>
-    /// <returns>True if an earlier sync changed the tree and did not finish.</returns>
+    /// <returns>True if an earlier sync changed this folder and did not finish.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public bool Open(string tree)
     {
@@ -116,8 +115,8 @@ internal sealed partial record StandbyFolder(string Path)
             File.Delete(TouchedOf(tree));
         }
 
-        // Deletes the extra directory tree that is left over when the snapshot from before a component update is no longer
-        // needed.
+        // Delete any extra folder of the standby copy. One is left over when the snapshot taken before a component update is no
+        // longer needed.
         foreach (var spare in _trees.Where(name => name != tree && name != Complete?.Tree && name != Kept?.Tree))
         {
             File.Delete(FilesOf(spare));
@@ -158,8 +157,8 @@ internal sealed partial record StandbyFolder(string Path)
         File.SetUnixFileMode(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(Work);
 
-        // After a failover, the standby's state file still names a directory tree that no longer exists. Clear that name.
-        // Otherwise a new, incomplete tree with the same name would be treated as complete.
+        // After a failover, the state file still names a snapshot directory that no longer exists. Clear the name, or a new,
+        // incomplete directory with that name would be treated as complete.
         lock (_gate)
         {
             if (Complete is null && Noted is { Tree: not NoTree } stale)
@@ -170,8 +169,10 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Records a directory tree as the latest complete snapshot. The tree must already be flushed to disk.</summary>
-    /// <exception cref="IOException">The write failed, or a job has reserved the current snapshot for a failover.</exception>
+    /// <summary>
+    /// Records that the given folder holds the latest complete snapshot. The folder must already be flushed to disk.
+    /// </summary>
+    /// <exception cref="IOException">The write failed, or a failover job has reserved the current snapshot.</exception>
     public void MarkComplete(CompleteCopy complete)
     {
         lock (_gate)
@@ -188,8 +189,8 @@ internal sealed partial record StandbyFolder(string Path)
     /// <summary>Keeps the standby's latest complete snapshot as a record of the data from before a component update.</summary>
     /// <param name="version">The component version that is about to be deployed.</param>
     /// <param name="hasRun">
-    /// Whether the previous component version ran successfully. If false, and a snapshot from before an earlier update exists,
-    /// that snapshot is kept instead.
+    /// Whether the previous component version ran successfully. If not, the snapshot from before the earlier update is kept
+    /// instead, if there is one.
     /// </param>
     public void KeepPreUpdateCopy(long version, bool hasRun)
     {
@@ -214,14 +215,14 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Returns the path of the snapshot from before a component update, if the snapshot has the given timestamp. Otherwise
-    /// returns null, because a snapshot with a different timestamp belongs to another update.
+    /// Returns the path of the snapshot taken before an update. Returns null if its timestamp differs from the given one, because
+    /// it then belongs to another update.
     /// </summary>
     public string? PreUpdateTreeOf(long snapshotTimeMs) =>
         Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
 
     /// <summary>
-    /// Releases the snapshot from before the last update, so that the next standby sync may reuse its directory tree.
+    /// Stops keeping the snapshot from before the last update, so that the next sync may overwrite its directory.
     /// </summary>
     public void ReleasePreUpdateCopy()
     {
@@ -235,8 +236,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Reserves the latest complete snapshot for a job that turns it into the instance's data folder. A standby sync does not
-    /// replace a reserved snapshot.
+    /// Reserves the latest complete snapshot for a job that will make it the instance's data folder. Later syncs do not replace
+    /// it.
     /// </summary>
     /// <exception cref="IOException">There is no complete snapshot.</exception>
     public CompleteCopy Take(long job)
@@ -249,16 +250,16 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Returns the path of the snapshot that the job has reserved, or null.</summary>
+    /// <summary>Returns the path of the snapshot that a failover job has reserved, or null.</summary>
     public string? TakenBy(long job) => Complete is { } complete && complete.Job == job ? TreeOf(complete.Tree) : null;
 
     /// <summary>
-    /// Moves the older of the standby's two directory trees to another path, where it serves as the starting point for copying
-    /// the instance's data. The next standby sync creates the tree again.
+    /// A standby copy alternates between two folders. This method moves the older one to another path, so that a copy of the
+    /// instance's data can start from it. The next sync creates the folder again.
     /// </summary>
-    /// <param name="to">Destination of the tree.</param>
-    /// <param name="files">Destination of the tree's file list.</param>
-    /// <returns>False if there is no intact older tree.</returns>
+    /// <param name="to">The path to which the older folder of the standby copy is moved.</param>
+    /// <param name="files">The path to which the list of that folder's files is moved.</param>
+    /// <returns>False if the standby copy has no intact older snapshot to move.</returns>
     public bool TryMoveOutSpare(string to, string files)
     {
         var tree = Next;
@@ -274,12 +275,12 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Moves the older of the standby's two directory trees aside if it holds data that an operator has since replaced. The tree
-    /// may be the only remaining copy of that data, and the next standby sync would overwrite it.
+    /// A standby copy alternates between two folders. If the older one holds data that an operator has since replaced, this
+    /// method moves it aside. It may be the only remaining copy of that data, and the next sync would overwrite it.
     /// </summary>
-    /// <param name="until">When the preserved tree expires.</param>
+    /// <param name="until">When the folder that was moved aside may be deleted.</param>
     /// <param name="hasSpace">Whether the disk has space for another copy of a folder.</param>
-    /// <returns>The new path. Null if there is no such tree, or if the disk would lack space for the next sync.</returns>
+    /// <returns>The new path. Null if there is nothing to move, or if the disk would lack space for the next sync.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? MoveReplacedAside(DateTimeOffset until, Func<string, bool> hasSpace)
     {
@@ -294,8 +295,8 @@ internal sealed partial record StandbyFolder(string Path)
             return null;
         }
 
-        // If the directory tree already has an expiry time, the daemon exited while it was moving the tree aside. In that case,
-        // skip the following checks and complete the move.
+        // An expiry time that is already set means that the daemon exited halfway through moving this directory aside. In that
+        // case, skip the checks and finish the move.
         if (
             replaced.KeptUntil is null
             && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree)))
@@ -310,8 +311,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Cancels the reservation of a snapshot after the job that reserved it did not succeed. The job may have changed file owners
-    /// in the snapshot, so the next standby sync into this directory tree compares all files.
+    /// Releases a snapshot that a failed or cancelled job had reserved. The job may have changed file owners in it, so the next
+    /// sync into its folder compares all files.
     /// </summary>
     public void Release()
     {
@@ -335,27 +336,24 @@ internal sealed partial record StandbyFolder(string Path)
     private sealed partial class StateFormat : JsonSerializerContext;
 }
 
-/// <summary>Describes the latest complete snapshot of a standby.</summary>
+/// <summary>Describes the latest complete snapshot in a standby copy of an instance's data.</summary>
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
 /// <param name="HeldMs">How long the instance was frozen for the snapshot.</param>
-/// <param name="Job">Id of the job that is turning this snapshot into the instance's data folder, or 0.</param>
+/// <param name="Job">Id of the job that is making this snapshot the instance's live data, or 0.</param>
 /// <param name="Kept">
-/// The snapshot from before the last component update. Standby syncs do not modify it. It may use the same directory tree as the
-/// latest complete snapshot.
+/// The snapshot from before the last component update. Later syncs do not modify it. It may be in the same folder as the latest
+/// complete snapshot.
 /// </param>
 internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long Job = 0, PreUpdateCopy? Kept = null)
 {
-    /// <summary>
-    /// Identifies the data set that the instance had when the standby sync started. The value changes when an operator replaces
-    /// the data.
-    /// </summary>
+    /// <summary>An id of the instance's data when the sync started. It changes when an operator replaces the data.</summary>
     public long Lineage { get; init; }
 
-    /// <summary>The standby's term number when the sync started.</summary>
+    /// <summary>The Raft log index at which the standby node was chosen, as known when the sync started.</summary>
     public long Term { get; init; }
 }
 
-/// <summary>A standby snapshot that is preserved from before an update.</summary>
+/// <summary>A snapshot of the standby copy from before an update, kept for a rollback.</summary>
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
-/// <param name="Version">The component version that the update deployed.</param>
+/// <param name="Version">The component version that the update installed.</param>
 internal sealed record PreUpdateCopy(string Tree, long MomentMs, long Version);

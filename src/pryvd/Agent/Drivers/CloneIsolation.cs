@@ -8,8 +8,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Asks the guard process to isolate the programs of a cloned component from the network. These programs are recognized by an
-/// environment variable, so that health checks, hooks and <c>exec</c> sessions are always isolated too.
+/// Asks the supervising guard process to cut the programs of a cloned component off from the network. An environment variable
+/// identifies these programs, so health checks, hooks and <c>exec</c> sessions are cut off too.
 /// </summary>
 internal sealed class CloneIsolation(AgentPaths paths)
 {
@@ -75,9 +75,7 @@ internal sealed class CloneIsolation(AgentPaths paths)
         }
     }
 
-    /// <summary>
-    /// Returns the isolation for a program with this environment, or null if it is not part of an isolated clone.
-    /// </summary>
+    /// <summary>Returns the sandbox settings for a program of an isolated clone, or null for any other program.</summary>
     public GuardIsolation? For(IReadOnlyDictionary<string, string> environment, IReadOnlyList<PublishedPort> ports)
     {
         if (!AppliesTo(environment))

@@ -47,6 +47,5 @@ public sealed record CommandRequest(
 /// <param name="ResizeAsync">Sets the columns and rows of the terminal.</param>
 public sealed record RunningCommand(Func<int, Task> SignalAsync, Func<int, int, Task> ResizeAsync);
 
-/// <summary>The result of a command.</summary>
 /// <param name="ExitCode">Null if the command was killed at its timeout.</param>
 public sealed record CommandExit(int? ExitCode);

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Translates a container's extra settings into the container engine's API format. The guard process can then pass the settings
-/// on without understanding them.
+/// Converts a container's extra settings to the container engine's API format, so that the supervising process can pass them on
+/// unread.
 /// </summary>
 internal static class EngineSettings
 {

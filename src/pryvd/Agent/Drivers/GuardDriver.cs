@@ -14,8 +14,7 @@ namespace Pryvd.Agent.Drivers;
 public sealed class GuardDriver : IDriver, IAsyncDisposable
 {
     /// <summary>
-    /// How long a request to freeze an instance waits for another freeze to end. The guard process ends every freeze after at
-    /// most one minute.
+    /// How long a request to pause an instance waits for an earlier pause to end. No pause lasts longer than one minute.
     /// </summary>
     private static readonly TimeSpan HoldQueueTimeout = TimeSpan.FromSeconds(90);
 
@@ -505,8 +504,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            // The failure can be ignored. If the connection was lost, the command has already ended or will end at its timeout.
-            // Otherwise, the guard process is too old to support this request.
+            // Both failures can be ignored. If the connection was lost, the command has already ended or will time out. A
+            // rejection means that the guard process is too old to support this request.
         }
     }
 

@@ -29,8 +29,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     ];
 
     /// <summary>
-    /// The folder into which pryvd's systemd units bind-mount the pryvd executable. A running unit keeps seeing the file that it
-    /// was started with. After an upgrade, the guard process may therefore still see the old executable.
+    /// The folder at which pryvd's systemd units bind-mount the pryvd executable. A running unit keeps its original file, so the
+    /// guard process may still see the old executable after an upgrade.
     /// </summary>
     private const string MountedFolder = "/run/pryvd/program/";
 

@@ -5,7 +5,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Translates between the process driver's records and the protocol messages of the guard process.</summary>
+/// <summary>
+/// Converts between the daemon's process records and the messages of the guard process, which supervises the instances.
+/// </summary>
 internal static class GuardMessages
 {
     /// <param name="isolation">

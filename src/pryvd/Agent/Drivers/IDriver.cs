@@ -30,8 +30,7 @@ public interface IDriver
     Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
 
     /// <summary>
-    /// Shortens a process's lease. An older guard process may not support this call, so check the result with
-    /// <see cref="ListAsync"/>.
+    /// Shortens a process's lease. An older guard process may not support this, so check the result with <see cref="ListAsync"/>.
     /// </summary>
     Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
 
@@ -72,7 +71,7 @@ public interface IDriver
     IAsyncEnumerable<DriverInstance> WatchAsync(CancellationToken ct);
 }
 
-/// <summary>An instance whose processes are frozen.</summary>
+/// <summary>An instance whose processes are paused.</summary>
 public sealed class FrozenInstance(Func<Task<FreezeResult>> thaw)
 {
     /// <summary>Resumes the processes and returns once they are running.</summary>

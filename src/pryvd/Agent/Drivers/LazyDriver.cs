@@ -4,9 +4,11 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Defers using the process driver until it is needed, so that a node without components does not start a guard process.
+/// Delays the first use of the process driver. A node that runs no components then never starts the supervising guard process.
 /// </summary>
-/// <param name="folder">The folder of the guard process. It exists only if the driver has been used on this node before.</param>
+/// <param name="folder">
+/// The folder of the guard process, which supervises the instances. It exists only if this node has used the guard before.
+/// </param>
 internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
 {
     private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -37,7 +39,7 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
 
     public async Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct)
     {
-        // A command with standard input can run only through the driver, so such a command activates the driver.
+        // Only the driver can run a command that has standard input, so start the driver.
         if (request.Input is not null)
         {
             _needed.TrySetResult();

@@ -7,16 +7,16 @@ public sealed record StartRequest
 {
     public required InstanceId Instance { get; init; }
 
-    /// <summary>The generation number of the assignment that placed the instance on this node.</summary>
+    /// <summary>The generation (fencing token) with which the instance was assigned to this node.</summary>
     public required long Generation { get; init; }
 
     /// <summary>Sequence number of this process start on the node, higher than all earlier numbers.</summary>
     public required long Run { get; init; }
 
-    /// <summary>The latest component version that required a process restart (<see cref="Assignment.RunVersion"/>).</summary>
+    /// <summary>The latest component version that needed a restart (<see cref="Assignment.RunVersion"/>).</summary>
     public required long SpecVersion { get; init; }
 
-    /// <summary>The restart counter (<see cref="Assignment.Restart"/>) of the assignment at the time of this start.</summary>
+    /// <summary>The value of <see cref="Assignment.Restart"/> when this process was started.</summary>
     public required long Restart { get; init; }
 
     public required Driver Driver { get; init; }
@@ -67,7 +67,7 @@ public sealed record StartRequest
     public required long? LeaseEndBootMs { get; init; }
 }
 
-/// <summary>The container-specific part of a start request.</summary>
+/// <summary>The container settings in a request to start an instance.</summary>
 /// <param name="Version">The folder in which the component version is unpacked on this node.</param>
 /// <param name="Home">The instance's data folder.</param>
 /// <param name="Data">The paths in the container whose contents are stored in the instance's data folder.</param>
@@ -75,7 +75,7 @@ public sealed record StartRequest
 public sealed record ContainerRequest(string Version, string Home, IReadOnlyList<string> Data, string? Files = null)
 {
     /// <summary>
-    /// The subfolder of the instance's data folder in which container paths are stored. Empty for the data folder itself.
+    /// The subfolder of the instance's data folder that stores this container's data. Empty if the data folder itself is used.
     /// </summary>
     public string PartFolder { get; init; } = "";
 
@@ -123,15 +123,15 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
 /// <param name="Target">Path in the container.</param>
 public sealed record ContainerMount(string Source, string Target, bool IsReadOnly = false);
 
-/// <summary>The network settings of one container in an instance that consists of several programs (parts).</summary>
+/// <summary>The network settings of one container of an instance with several services.</summary>
 /// <param name="Mode">
-/// Selects the container's network. Empty selects the instance's shared network, and <see cref="PartNetwork.None"/> selects no
-/// network. Any other value names the container (part) whose network is used.
+/// Empty for the instance's shared network, <see cref="PartNetwork.None"/> for no network, or the name of another container whose
+/// network is shared.
 /// </param>
 /// <param name="Containers">
 /// The names of the containers that have an address in the instance's shared network, in a stable order.
 /// </param>
-/// <param name="HostParts">The names of the instance's programs (parts) that use the node's network.</param>
+/// <param name="HostParts">The names of the instance's services that use the node's network.</param>
 /// <param name="Ports">Ports published on the node.</param>
 public sealed record ContainerNetwork(
     string Mode,
@@ -141,12 +141,12 @@ public sealed record ContainerNetwork(
 )
 {
     /// <summary>
-    /// The address at which containers reach programs that run directly on the host. If empty, the node's address in the shared
-    /// container network is used.
+    /// The address at which containers reach programs on the host. If empty, the node's address in the containers' network is
+    /// used.
     /// </summary>
     public string Node { get; init; } = "";
 
-    /// <summary>Maps each network alias to the name of the program (part) that it refers to.</summary>
+    /// <summary>Maps each network alias to the name of its service.</summary>
     public IReadOnlyDictionary<string, string> Names { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
@@ -163,8 +163,8 @@ public sealed record ContainerNetwork(
 /// <param name="Host">Node address to bind to, or empty for all.</param>
 public sealed record PublishedPort(int Node, int Inside, string Host, PortProtocol Protocol);
 
-/// <summary>The driver's record of one process of an instance.</summary>
-/// <param name="Pid">0 if unknown.</param>
+/// <summary>What the process driver knows about one process of an instance.</summary>
+/// <param name="Pid">The process id, or 0 if unknown.</param>
 /// <param name="End">Null while the process is running.</param>
 public sealed record DriverInstance(
     InstanceId Instance,
@@ -179,8 +179,7 @@ public sealed record DriverInstance(
 )
 {
     /// <summary>
-    /// The stop policy that the driver uses when it stops the process on its own, without a request from the agent. Null if
-    /// unknown.
+    /// How the process is stopped if its supervisor stops it without a request from the daemon. Null if unknown.
     /// </summary>
     public StopPolicy? Stop { get; init; }
 
@@ -191,9 +190,8 @@ public sealed record DriverInstance(
     public string Error { get; init; } = "";
 
     /// <summary>
-    /// When the most recent freeze of the process ended, on CLOCK_BOOTTIME (see <see cref="IDriver.FreezeAsync"/>). While the
-    /// process is frozen, this is the time at which the freeze ends at the latest. 0 if the process was never frozen. A frozen
-    /// process cannot respond.
+    /// The time until which the process was or is frozen and cannot respond, on CLOCK_BOOTTIME (see
+    /// <see cref="IDriver.FreezeAsync"/>). During a freeze, this is the latest possible end. 0 if the process was never frozen.
     /// </summary>
     public long FrozenUntilBootMs { get; init; }
 
@@ -219,7 +217,7 @@ public enum RunEndCause
     Fenced,
     OutOfMemory,
 
-    /// <summary>The exit status is unknown, because the driver died before or together with the process.</summary>
+    /// <summary>The exit status is unknown, because the supervising process died before or with this one.</summary>
     Lost,
 
     /// <summary>The container could not be started.</summary>
@@ -232,6 +230,8 @@ public sealed class DriverException(string message, Exception? inner = null) : E
     /// <summary>Whether the container engine did not respond. The instance itself may still be healthy.</summary>
     public bool IsEngineUnresponsive { get; init; }
 
-    /// <summary>Whether a retry may succeed soon, for example after another freeze has ended.</summary>
+    /// <summary>
+    /// Whether a retry may succeed soon, for example because another operation has only paused the instance briefly.
+    /// </summary>
     public bool IsBusy { get; init; }
 }

@@ -64,8 +64,8 @@ internal sealed class ExecSessions
             _running[session] = instance.Parent;
             try
             {
-                // Checks for a job that needs exclusive use of the instance. The check comes after the exec session is
-                // registered, to avoid a race: either the job sees the session and waits, or this check sees the job.
+                // Check for a job that needs the instance to itself. Do this after registering the exec session, to avoid a race:
+                // either the job sees the session and waits, or this check sees the job.
                 if (JobOf(context, instance.Parent) is { } job)
                 {
                     throw Errors.Conflict(
@@ -123,8 +123,8 @@ internal sealed class ExecSessions
         await RegisterShellAsync(instance, shell, cancel);
         try
         {
-            // Checks again whether the instance is about to start, now that the temporary container is registered. This order
-            // avoids a race: either the starting instance sees the container and waits, or this check sees the start.
+            // Check again whether the instance is about to start. The temporary container was registered first to avoid a race:
+            // either the starting instance sees the container and waits, or this check sees the start.
             if (ExecCommandBuilder.FindAssignment(context, assignment.Instance).Wanted)
             {
                 throw Errors.Conflict($"{instance} is being started; try again.");

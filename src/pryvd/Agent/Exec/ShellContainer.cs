@@ -14,8 +14,7 @@ namespace Pryvd.Agent.Exec;
 /// the lease expires and the guard process removes the container.
 /// </summary>
 /// <param name="assignment">
-/// The assignment of the program (part) whose image and data are used. For an instance with a single program, this is the
-/// instance's assignment.
+/// Selects the program whose image and data are used. If the instance has only one program, pass the instance's own assignment.
 /// </param>
 internal sealed class ShellContainer(AgentContext context, Assignment assignment) : IAsyncDisposable
 {
@@ -126,8 +125,8 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
     }
 
     /// <summary>
-    /// Returns the network settings for the temporary container. A container that normally uses another container's network gets
-    /// its own address here, because the other container is stopped.
+    /// Returns the network settings for the temporary container. If the original shares another container's network, this one
+    /// gets its own address, because the other container is stopped.
     /// </summary>
     private static ContainerNetwork? NetworkOf(ContainerNetwork? network) =>
         network is null or { Mode: PartNetwork.None }

@@ -41,8 +41,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
 
     /// <summary>
-    /// Returns the names of the decrypted secrets, keyed by their JSON values, for redacting messages. Secrets that are used only
-    /// in configuration files are included, because the instance's programs may print them too.
+    /// Maps each decrypted secret value (as JSON) to its name, so that messages can be redacted. Includes secrets used only in
+    /// configuration files, because programs may print those too.
     /// </summary>
     public IReadOnlyDictionary<string, string> OpenSecrets()
     {
@@ -182,8 +182,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
             names.Add(("nodes", (_nodes = data.Nodes).Value));
         }
 
-        // A template cannot read the routing table if a change to its file restarts the instance. The restart would change the
-        // routes, which would cause another restart.
+        // A file that restarts its instance on every change must not read the routes. A restart changes the routes, so it would
+        // restart forever.
         if (file.OnChange != FileChange.Restart && file.Template.Contains("routes", StringComparison.Ordinal))
         {
             names.Add(("routes", (_routes = data.Routes).Value));

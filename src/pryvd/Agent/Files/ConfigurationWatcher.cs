@@ -38,7 +38,7 @@ internal sealed class ConfigurationWatcher(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
     );
 
-    /// <summary>Starts watching the configuration for this assignment.</summary>
+    /// <summary>Starts watching the instance's configuration for changes.</summary>
     public void Watch(Assignment assignment)
     {
         if (Configuration.IsNeededBy(assignment.Spec))

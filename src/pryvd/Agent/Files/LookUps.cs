@@ -3,7 +3,9 @@ using Fluid.Values;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>Base class for template values that are only containers of named members, such as the set of all variables.</summary>
+/// <summary>
+/// Base class for template values that only contain named members, such as the object that holds all variables.
+/// </summary>
 internal abstract class TemplateLookup : FluidValue
 {
     public override FluidValues Type => FluidValues.Object;

@@ -16,8 +16,8 @@ internal sealed class RenderedFiles(AgentPaths paths)
     private const UnixFileMode Readable = (UnixFileMode)0b111_101_101;
 
     /// <summary>
-    /// Maximum number of bytes that are read from an existing rendered file. The limit is higher than the size limit for
-    /// rendering, because the file's owner may have appended to the file.
+    /// Maximum number of bytes that are read from an existing configuration file. This is more than a template may produce,
+    /// because the file's owner may have appended to it.
     /// </summary>
     private const int MaxFileBytes = 4 * TemplateRenderer.MaxCharacters;
 
@@ -74,7 +74,7 @@ internal sealed class RenderedFiles(AgentPaths paths)
             ? Encoding.UTF8.GetString(content)
             : null;
 
-    /// <summary>Deletes all files that the assignment does not specify.</summary>
+    /// <summary>Deletes all rendered files that the instance no longer needs.</summary>
     public void KeepOnly(Assignment assignment)
     {
         var folder = paths.FilesOf(assignment.Instance);

@@ -18,7 +18,7 @@ internal sealed record TemplateInstance(
     InstanceRole Role
 );
 
-/// <summary>A node as templates see it.</summary>
+/// <summary>The information about a node that templates can use.</summary>
 internal sealed record TemplateNode(string Name, string Address, string Datacenter, string Group, string State, TagSet Tags);
 
 /// <summary>

@@ -6,8 +6,8 @@ using Pryvd.Model.Networking;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// The data that templates can read, for one snapshot of the cluster state. Each list is built lazily and shared by all instances
-/// on this node.
+/// The data that templates can read, for one version of the cluster state. Lists are built on first use and shared by all
+/// instances on this node.
 /// </summary>
 /// <param name="previous">The template data for the previous cluster state, or null if there is none.</param>
 internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateData? previous)

@@ -115,8 +115,8 @@ internal static partial class TemplateRenderer
         Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
 
     /// <summary>
-    /// Builds the error message for a variable name that the template computed and that does not exist. The message lists the
-    /// template expressions that could have produced the name.
+    /// Builds the error message for a template that computes a variable name, such as <c>var[instance.node]</c>, when no such
+    /// variable exists. The message lists the expressions that may be responsible.
     /// </summary>
     private static string DescribeComputedName(string template)
     {
@@ -130,7 +130,7 @@ internal static partial class TemplateRenderer
             );
     }
 
-    /// <summary>The library reports no line number, so the line is found by searching the template for the name.</summary>
+    /// <summary>The template library reports no line number, so search the template for the name.</summary>
     private static string WithLineNumber(string template, string name, string cause)
     {
         var position = template.IndexOf(name, StringComparison.Ordinal);

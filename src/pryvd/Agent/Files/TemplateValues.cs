@@ -8,16 +8,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>Converts cluster data to template values.</summary>
 internal static class TemplateValues
 {
     public static FluidValue From(TemplateInstance instance) =>
         Record([.. StableFields(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
 
     /// <summary>
-    /// Converts instances to a template value, omitting the fields that change when an instance restarts. Some configuration
-    /// files trigger a restart whenever they change. If such a file contained these fields, each restart would cause another
-    /// restart.
+    /// Converts instances to a template value without the fields that change on a restart. Otherwise a file that restarts its
+    /// instance on every change would cause endless restarts.
     /// </summary>
     public static FluidValue StableFields(TemplateList<TemplateInstance> instances) =>
         ArrayValue.Create([.. instances.Items.Select(instance => Record([.. StableFields(instance)]))]);

@@ -11,13 +11,14 @@ internal static class HostWarnings
     /// <summary>Debian packages create this file when they need a reboot.</summary>
     private const string RebootFile = "/run/reboot-required";
 
-    /// <summary>Number of standby sync intervals that may be missed before a warning is raised.</summary>
+    /// <summary>A warning is raised when a standby copy has not been updated for more than this many sync intervals.</summary>
     private const int MaxMissedRounds = 3;
 
     private static readonly TimeSpan MinStandbyAge = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Grace period before a missing standby is reported, because a sync may fail while the instance is still starting.
+    /// How long to wait before reporting that an instance has no standby copy yet. The first sync may fail while the instance is
+    /// still starting.
     /// </summary>
     private static readonly TimeSpan FirstRoundGrace = TimeSpan.FromSeconds(30);
 
@@ -116,8 +117,8 @@ internal static class HostWarnings
     }
 
     /// <summary>
-    /// Updates a warning with the latest error. Keeps the recorded warning if only numbers in the error text have changed,
-    /// because each change is written to the log.
+    /// Builds a warning for the latest error. If only numbers in the text differ from the recorded warning, returns the recorded
+    /// one, because every change costs a write to the Raft log.
     /// </summary>
     private static NodeWarning WithError(ClusterSession session, NodeWarningKind kind, InstanceId instance, string error)
     {
@@ -133,8 +134,8 @@ internal static class HostWarnings
     }
 
     /// <summary>
-    /// Warns about standbys whose first sync has failed. A slow first sync is not reported, because copying a large data folder
-    /// may take hours.
+    /// Warns about standby copies whose first sync has failed. A slow first sync is not reported, because copying a large data
+    /// folder may take hours.
     /// </summary>
     private static IEnumerable<NodeWarning> MissingStandbys(ClusterSession session, AgentContext agent)
     {
@@ -165,8 +166,8 @@ internal static class HostWarnings
     }
 
     /// <summary>
-    /// Returns the instances whose standby is outdated. Instances on unresponsive nodes are excluded, because they cannot be
-    /// copied and a separate alert covers the node.
+    /// Returns the instances whose standby copy is out of date. Instances on unresponsive nodes are left out: their data cannot
+    /// be copied, and the node has its own alert.
     /// </summary>
     private static IEnumerable<InstanceId> StaleStandbys(ClusterSession session, AgentContext context)
     {

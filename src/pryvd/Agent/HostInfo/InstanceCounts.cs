@@ -6,8 +6,8 @@ namespace Pryvd.Agent.HostInfo;
 internal sealed class InstanceCounts
 {
     /// <summary>
-    /// The maximum number of components in a cluster. Counters of deleted components are not removed individually. Instead, all
-    /// counters are reset when this many components have counters.
+    /// The maximum number of components in a cluster. Counters of deleted components are never removed, so all counters are reset
+    /// when this number is reached.
     /// </summary>
     private const int MaxComponents = 1_000;
 

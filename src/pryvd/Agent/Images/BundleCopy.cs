@@ -9,13 +9,12 @@ namespace Pryvd.Agent.Images;
 /// Copies a bundle of files into a data folder that containers also write to. Only the changes since the previous bundle are
 /// applied, so files that the container created are preserved.
 /// </summary>
-/// <param name="homePath">The folder's path within the instance's data folder, with a leading slash.</param>
+/// <param name="homePath">The target subfolder within the instance's data folder, with a leading slash.</param>
 /// <param name="account">The Unix account that the container runs as, or null for root.</param>
 internal sealed class BundleCopy(string home, string homePath, UserAccount? account)
 {
     /// <summary>
-    /// The manifest key under which the hash of the whole bundle is stored. The other keys are file paths, which are never empty,
-    /// so the keys cannot collide.
+    /// The key under which the hash of the whole archive is stored. All other keys are file paths, which are never empty.
     /// </summary>
     private const string BundleKey = "";
 
@@ -168,7 +167,8 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     }
 
     /// <summary>
-    /// Saves a backup of a file that the container wrote, before the bundle replaces the file. Only one backup is kept per path.
+    /// Keeps a copy of a file that the container wrote, before the component's own file replaces it. Only one copy is kept per
+    /// path.
     /// </summary>
     private void SetAside(string path)
     {
@@ -189,7 +189,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     }
 
     /// <summary>
-    /// Whether the file is an SQLite database. A bundle never replaces a database, because a copy from a developer's machine
+    /// Whether the file is an SQLite database. Uploaded files never replace a database, because a copy from a developer's machine
     /// would destroy the live data.
     /// </summary>
     private static bool IsDatabase(string path)

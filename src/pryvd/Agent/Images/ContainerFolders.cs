@@ -6,15 +6,13 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Prepares a container's data folders and file bundles before the container starts. Also records which folder holds the data for
-/// each container path. This record lets the container find the same data later if its mount is removed from the component file
-/// but the image still declares a volume at that path.
+/// Prepares a container's data folders and uploaded files before it starts. Also records which folder is mounted at each path. If
+/// a mount is later removed from the component file but the image declares a volume there, the container still finds its data.
 /// </summary>
 internal sealed class ContainerFolders(ContainerRequest container, ImageInfo image)
 {
     /// <summary>
-    /// Separates the two folder paths that are recorded for each mount: the path derived from the component file, and the path
-    /// that was actually used.
+    /// Separates the two paths recorded for each mount: the folder that the component file implies, and the folder actually used.
     /// </summary>
     private const char Separator = '\n';
 
@@ -72,8 +70,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Determines which folder holds the data for each of the container's paths, and records the result on disk. Returns the
-    /// container request, updated with these folders.
+    /// Chooses the host folder for each of the container's data paths, and saves the choice on disk. Returns the container
+    /// request with these folders filled in.
     /// </summary>
     private ContainerRequest Locate()
     {
@@ -108,10 +106,7 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         };
     }
 
-    /// <summary>
-    /// Whether the instance's data folder was already in use before pryvd began to record which folder holds the data for each
-    /// container path.
-    /// </summary>
+    /// <summary>Whether the instance's data folder predates the records that map container paths to subfolders.</summary>
     private bool IsLegacyHome(string records)
     {
         var marker = $"{records}/legacy";
@@ -127,9 +122,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Returns the folder for a volume that the image declares but the component file does not mention. Normally the volume gets
-    /// a folder that only this container uses. If that folder does not exist yet, the volume reuses the data that was previously
-    /// mounted at the same container path, as in Docker Compose.
+    /// Returns the folder for a volume that only the image declares, not the component file. Normally this is a folder private to
+    /// the container. If that does not exist yet, the data last mounted at the same path is reused, as in Docker Compose.
     /// </summary>
     private string LocateImageVolume(string target, string own, string? lastUsed)
     {
@@ -142,9 +136,9 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// Returns the location of a named data folder, and migrates its files from the layout of version 0.4. Version 0.4 did not
-    /// mount a named folder that was nested inside another data path, so the container wrote those files into the outer folder.
-    /// The files are not moved if another container shares the outer folder, because it might be using them.
+    /// Returns the location of a named data folder, and moves its files out of the version 0.4 layout. That version did not mount
+    /// a folder nested in another data path, so its files ended up in the outer folder. They stay there if another container
+    /// shares the outer folder and might use them.
     /// </summary>
     private string LocateNamed(string target, string own, bool mayHaveLegacyData)
     {
@@ -166,8 +160,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     }
 
     /// <summary>
-    /// If a container path lies inside another mounted data path, returns where its files are stored in the instance's data
-    /// folder. Otherwise returns null.
+    /// If a container path lies inside another mounted path, returns its location in the instance's data folder. Otherwise
+    /// returns null.
     /// </summary>
     private string? InsideOuterFolder(string target) =>
         _targets.Where(other => IsBelow(target, other) && WasMounted(other)).MaxBy(other => other.Length) is { } outer
@@ -187,8 +181,8 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
 
     /// <summary>
-    /// Moves the contents of one folder into another. If both folders contain a file with the same name, the newer file ends up
-    /// in the destination folder and the older file ends up in the source folder.
+    /// Moves the contents of one folder into another. If a file exists in both, the newer one ends up in the destination folder
+    /// and the older one in the source folder.
     /// </summary>
     private static void Merge(string from, string to)
     {

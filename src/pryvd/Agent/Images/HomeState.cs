@@ -13,7 +13,9 @@ internal static partial class HomeState
     public const string Folder = ".pryvd-files";
 
     /// <summary>Returns the path of the file that stores a metadata table.</summary>
-    /// <param name="name">The table's name. It may be any text, such as a path in the instance's data folder.</param>
+    /// <param name="name">
+    /// The name of the metadata table. It may be any text, such as a path in the instance's data folder.
+    /// </param>
     public static string PathOf(string home, string kind, string name)
     {
         var hash = System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(name));

@@ -64,8 +64,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             : null;
 
     /// <summary>
-    /// Returns the id of the image that the cluster currently runs under the given name. If the cluster runs several images with
-    /// this name, prefers one whose id differs from the given id.
+    /// Returns the id of the image with this name that the cluster currently runs. If there are several, prefers one other than
+    /// the given id.
     /// </summary>
     private string PresentId(string name, string id) =>
         ProcessSpecs

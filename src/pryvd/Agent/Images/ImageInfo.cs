@@ -25,8 +25,8 @@ internal sealed partial record ImageInfo(
     private const string FileName = "image.json";
 
     /// <summary>
-    /// Maps the container path of each persistent folder to its path in the image after resolving symbolic links. Null if an
-    /// earlier pryvd release wrote the metadata file.
+    /// Maps each persistent folder's container path to its real path in the image, with symbolic links resolved. Null if an
+    /// earlier pryvd release wrote this metadata.
     /// </summary>
     public IReadOnlyDictionary<string, string>? Places { get; init; }
 

@@ -14,7 +14,7 @@ internal sealed class ImageLinks
     // The symbolic links of each layer, sorted by layer index because an archive may store the layers in any order.
     private readonly SortedDictionary<int, Dictionary<string, string?>> _layers = [];
 
-    /// <summary>Records an entry of a layer.</summary>
+    /// <summary>Records one file, folder or link of an image layer.</summary>
     /// <param name="layer">Index of the layer, lowest first.</param>
     public void Add(int layer, TarEntry entry)
     {

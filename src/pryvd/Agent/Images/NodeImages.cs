@@ -102,7 +102,8 @@ internal sealed class NodeImages(string? enginePath)
         var mounts = new ContainerFolders(container, image).Prepare();
         if (container.Files is { } files)
         {
-            // Changes the owner of the rendered files, which may have been written before the image's user was known.
+            // Change the owner of the generated configuration files. They may have been written before the image's user was
+            // known.
             Directory
                 .GetFiles(files, "*", SearchOption.AllDirectories)
                 .ToList()
@@ -122,7 +123,7 @@ internal sealed class NodeImages(string? enginePath)
     /// a mount, the container engine would create its own volume for a declared path and delete that volume together with the
     /// container.
     /// </summary>
-    /// <param name="folders">Folder names by container path.</param>
+    /// <param name="folders">Maps each container path to the name of its data folder.</param>
     internal static IReadOnlyList<string> Targets(
         IEnumerable<string> data,
         IEnumerable<string> volumes,
@@ -213,9 +214,8 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Copies the image's initial files into a new data folder. The files were normally extracted in advance into the component
-    /// version's folder. That folder is shared by all containers and versions with the same image, and holds only the paths that
-    /// the first container needed. Any other path is read from the image itself.
+    /// Copies the image's initial files into a new data folder. Normally they were extracted in advance, but only the paths that
+    /// the first container of this image needed. Other paths are read from the image itself.
     /// </summary>
     private static void Fill(ContainerRequest container, string target, ImageInfo image, string folder)
     {

@@ -11,15 +11,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Tracks the images that pryvd pulled into this node's container engine, and removes them when no component needs them. An image
-/// is never removed if it existed before the pull or was tagged by hand afterwards. Each image has a tracking file that is named
-/// after the image id and lists the image's tags. The line <see cref="Used"/> is added to this file once a component has run the
-/// image.
+/// Tracks the images that pryvd pulled into this node's container engine, and removes them when no component needs them. Images
+/// that existed before the pull, or were tagged by hand later, are never removed. Each image has a tracking file, named after its
+/// id, that lists its tags. The line <see cref="Used"/> is added once a component has run the image.
 /// </summary>
 internal sealed class OwnedImages(AgentPaths paths)
 {
     /// <summary>
-    /// Marks an image as used in its tracking file. The text contains a space, so it cannot collide with an image tag.
+    /// The line in an image's tracking file that marks the image as used. It contains a space, so it cannot be mistaken for an
+    /// image tag.
     /// </summary>
     private const string Used = "was used";
 
@@ -58,7 +58,6 @@ internal sealed class OwnedImages(AgentPaths paths)
         }
     }
 
-    /// <summary>The ids of all images in the engine.</summary>
     public static HashSet<string> IdsIn(Engine engine) =>
         engine.Find("/images/json?all=1") is { ValueKind: JsonValueKind.Array } images
             ? [.. images.EnumerateArray().Select(IdOf)]
@@ -91,7 +90,6 @@ internal sealed class OwnedImages(AgentPaths paths)
     public void MarkUsed(string id) => Update(id, lines => lines.Union([Used]));
 
     /// <summary>Removes the tracked images that are no longer needed.</summary>
-    /// <param name="engine">This node's engine.</param>
     /// <param name="isNeeded">Whether the image with the given hexadecimal id is still needed.</param>
     /// <param name="now">The current time on this machine's clock.</param>
     /// <exception cref="GuardException">The engine does not respond.</exception>

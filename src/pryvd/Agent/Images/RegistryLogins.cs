@@ -8,9 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Looks up the credentials for image registries. The credentials are stored in cluster or node variables, normally as secrets.
-/// The variable <c>registry_login.HOST</c> has the value USER:PASSWORD. If the registry's address includes a port, the port is
-/// appended to HOST with <c>_</c>.
+/// Looks up image registry credentials in the cluster or node variables. The variable <c>registry_login.HOST</c> holds
+/// USER:PASSWORD, normally as a secret. For a registry with a port, use HOST_PORT as the host.
 /// </summary>
 internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
 {

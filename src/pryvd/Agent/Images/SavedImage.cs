@@ -5,7 +5,7 @@ using System.Text.Json;
 namespace Pryvd.Agent.Images;
 
 /// <summary>An uncompressed archive from 'docker save', whose layers can be read one by one.</summary>
-/// <param name="Path">The archive.</param>
+/// <param name="Path">Path of the image archive.</param>
 /// <param name="Config">The image's configuration, which lists its layers.</param>
 /// <param name="Layers">The location of each layer in the archive, by the digest of its uncompressed content.</param>
 internal sealed record SavedImage(string Path, byte[] Config, IReadOnlyDictionary<string, FileRange> Layers)

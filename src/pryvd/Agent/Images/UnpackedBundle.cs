@@ -4,12 +4,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>Unpacks a bundle of files into the folder of a component version.</summary>
+/// <summary>Unpacks an archive of uploaded files into the folder of a component version.</summary>
 internal static class UnpackedBundle
 {
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
 
-    /// <summary>Returns the path of the bundle's folder or file.</summary>
+    /// <summary>Returns the path at which an uploaded folder or file is unpacked.</summary>
     public static string PathOf(string version, string sha256) => $"{FolderOf(version, sha256)}/{BundleSpec.RootEntry}";
 
     /// <summary>

@@ -103,7 +103,9 @@ internal sealed class JournalReader(string unit)
         );
     }
 
-    /// <summary>Returns the sequence number from a cursor's <c>i=4e</c> field, or 0 if it has none.</summary>
+    /// <summary>
+    /// Returns the sequence number in a journald cursor, from a field such as <c>i=4e</c>, or 0 if there is none.
+    /// </summary>
     internal static long NumberOf(string cursor) =>
         cursor.Split(';').FirstOrDefault(part => part.StartsWith("i=", StringComparison.Ordinal)) is { } part
         && long.TryParse(part.AsSpan(2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)

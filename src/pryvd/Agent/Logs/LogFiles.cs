@@ -45,8 +45,8 @@ internal sealed class LogFiles(string folder)
     /// </summary>
     public long FinalNumberOf(FileStream file)
     {
-        // Lists the rotated log files before checking whether the open file has been rotated. If the open file is still the
-        // current log file after the listing, the list cannot include it.
+        // List the rotated files first, then check whether the open file was rotated. In this order, a file that is still current
+        // cannot be in the list.
         var last = LogFolder.Older(folder) is { Count: > 0 } older ? older[^1].Number : 0;
         return NumberOf(file) is > 0 and var number ? number : last + 1;
     }
@@ -85,9 +85,8 @@ internal sealed class LogFiles(string folder)
             != LogFolder.CurrentName;
 
     /// <summary>
-    /// Finds where the last N lines of the log start. The first result is the rotation number of the preceding log file, so the
-    /// lines start in the next file. The second result is the byte offset in that next file. Returns (0, 0) if the log has fewer
-    /// lines.
+    /// Finds where the last N lines of the log start. <c>After</c> is the number of the rotated file just before the one that has
+    /// the first line. <c>Offset</c> is that line's byte offset. Returns (0, 0) if the log has fewer lines.
     /// </summary>
     public (long After, long Offset) StartOf(int lines)
     {

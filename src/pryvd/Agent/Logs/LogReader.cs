@@ -54,8 +54,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             ct.ThrowIfCancellationRequested();
             var lines = new LogLines();
 
-            // Removes a trailing carriage return. The guard process removes one when it writes the log, so one remains if the
-            // original line ended with two.
+            // The guard process strips one trailing carriage return when it writes the log. Strip a second one here.
             if (
                 cursor.Next(buffer, (text, _) => lines.Lines.Add(LineOf(text is [.. var rest, (byte)'\r'] ? rest : text)))
                 is var (_, position)

@@ -24,7 +24,9 @@ internal sealed class OutputCursor : IDisposable
         (_number, _offset) = after is null || IsLost ? (0, 0) : (after.File - 1, after.Offset);
     }
 
-    /// <summary>Whether the lines after the position were deleted. Reading then starts at the oldest retained line.</summary>
+    /// <summary>
+    /// Whether the lines after the requested position were already deleted. Reading then starts at the oldest remaining line.
+    /// </summary>
     public bool IsLost { get; }
 
     public long RemainingBytes => _file is null ? 0 : _files.BytesAfter(_file, _offset);

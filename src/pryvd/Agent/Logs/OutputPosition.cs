@@ -6,17 +6,14 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>A position between two lines of an instance's output.</summary>
-/// <param name="File">
-/// The rotation number of the log file. For the current log file, this is the number that the file will get when it is rotated.
-/// </param>
+/// <param name="File">The log file's number. For the current file, the number that it will get when it is rotated.</param>
 /// <param name="Offset">The offset in the log file, in bytes.</param>
 /// <param name="Head">
-/// The timestamp at the start of the log file. The file number alone does not identify a file, because a number can be reused
-/// after all older files are deleted.
+/// The timestamp at the start of the log file. It tells apart files with the same number, because numbers are reused after all
+/// older files are deleted.
 /// </param>
 internal sealed record OutputPosition(long File, long Offset, string Head)
 {
-    /// <summary>Length of <see cref="Head"/>.</summary>
     public static readonly int HeadBytes = InstanceLog.TimeFormat.Length;
 
     public static bool TryParse(string text, [NotNullWhen(true)] out OutputPosition? position)

@@ -10,8 +10,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Monitors the disk that holds the data folder. Restores the reserved emergency space, and reports when the disk is nearly full
-/// or slow.
+/// Monitors the disk that holds the data folder, and reports when it is nearly full or slow. Also refills the space reserved for
+/// emergencies.
 /// </summary>
 internal sealed class DiskMonitor(NodeHost host)
 {

@@ -11,7 +11,6 @@ internal sealed class MetricHistory
     /// </summary>
     public const int MaxSeries = 8_000;
 
-    /// <summary>The value of <see cref="GetFiguresRequest.Span"/> that selects the last day.</summary>
     public const string DaySpan = "day";
 
     /// <summary>Prefix of the metric keys of nodes, as in node/n1.</summary>
@@ -69,8 +68,7 @@ internal sealed class MetricHistory
     }
 
     /// <summary>
-    /// Returns the requested metrics. A request asks either for the current metrics of this node and all its instances, or for
-    /// the history of one node, instance or host name.
+    /// Returns either the current metrics of this node and its instances, or the history of one node, instance or host name.
     /// </summary>
     public GetFiguresReply Read(GetFiguresRequest request)
     {

@@ -6,10 +6,10 @@ internal enum MetricKind : byte
     /// <summary>Cores in use.</summary>
     Cpu = 1,
 
-    /// <summary>Bytes in use.</summary>
+    /// <summary>Memory in use, in bytes.</summary>
     Memory = 2,
 
-    /// <summary>For a node, bytes in use. For an instance, bytes per second.</summary>
+    /// <summary>For a node, the disk space used in bytes. For an instance, disk I/O in bytes per second.</summary>
     Disk = 3,
 
     /// <summary>Bytes per second.</summary>

@@ -13,8 +13,7 @@ internal static class MetricMerger
 
     /// <summary>Merges the replies into a single reply.</summary>
     /// <param name="replies">
-    /// The replies of the nodes. Merging assumes that the nodes' clocks are nearly in sync. A reply without metrics has no
-    /// timestamp.
+    /// The nodes' replies. Their clocks are assumed to be nearly in sync. A reply without metrics has no timestamp.
     /// </param>
     /// <param name="isCurrent">Whether each series contains only its current value.</param>
     public static GetFiguresReply Merge(IReadOnlyList<GetFiguresReply> replies, bool isCurrent)
@@ -68,10 +67,8 @@ internal static class MetricMerger
             _ => metrics.SlowSeconds,
         };
 
-    /// <summary>Merges one node's series into the total.</summary>
-    /// <param name="lagSteps">
-    /// The number of sampling intervals by which this node's series ends earlier than the merged series.
-    /// </param>
+    /// <summary>Adds one node's time series to the cluster-wide total.</summary>
+    /// <param name="lagSteps">How many sampling intervals this node's series lags behind the merged series.</param>
     /// <param name="combine">
     /// Combines two values for the same time. The caller supplies this function because latencies, unlike other metrics, cannot
     /// be summed.

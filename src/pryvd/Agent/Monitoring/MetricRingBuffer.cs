@@ -1,9 +1,8 @@
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// The history of one metric: the samples of the last hour and the averages of the last day. To save memory, only the upper two
-/// bytes of each float are stored, which is accurate to half a percent. A time is given as the number of sampling intervals
-/// (steps) since 1970.
+/// The history of one metric: the last hour's samples and the last day's averages. To save memory, only the upper two bytes of
+/// each float are stored, which is accurate to half a percent. Times are counted in sampling intervals since 1970.
 /// </summary>
 internal sealed class MetricRingBuffer
 {
@@ -51,7 +50,7 @@ internal sealed class MetricRingBuffer
 
     public float Last(long now) => Unpack(_hour[now % StepsOfHour]);
 
-    /// <summary>Returns the values oldest first.</summary>
+    /// <summary>Returns the values of the last hour, oldest first.</summary>
     public IEnumerable<float> Hour(long now) => Read(_hour, now);
 
     /// <inheritdoc cref="Hour"/>

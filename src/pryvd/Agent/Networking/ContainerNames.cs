@@ -26,8 +26,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// For each container that is being started, stores the time of the start request and the id of the container that it
-    /// replaces.
+    /// For each container being started: when the start was requested, and the id of the container it replaces.
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, (long At, string? Replaced)> _starting = new();
 
@@ -54,8 +53,8 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     public void Publish(ClusterState state, IReadOnlyList<NetworkName> names) => _published = new Published(state, names);
 
     /// <summary>
-    /// Adds the private network's host names to a start request, so that they resolve as soon as the container starts. The names
-    /// of other components' individual instances would make the request too large, so they are added shortly after the start.
+    /// Adds the private network's host names to a container's start request, so that they resolve from the start. The names of
+    /// other components' individual instances are added shortly afterwards, because they would make the request too large.
     /// </summary>
     public StartRequest AddNames(StartRequest request, ClusterState state)
     {

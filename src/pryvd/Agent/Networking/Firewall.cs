@@ -14,16 +14,15 @@ internal sealed class Firewall(NetworkTools tools)
     private const int SocketsPerCommand = 100;
 
     /// <summary>
-    /// Limits how often the nftables rules are listed. After each listing, the next one is postponed by this many times the
-    /// listing's duration.
+    /// After listing the nftables rules, wait this many times as long as the listing took before listing them again.
     /// </summary>
     private const int ListingBudget = 100;
 
     private (long At, TimeSpan Duration) _lastListing;
 
     /// <summary>
-    /// Whether the table drops a datagram to the node's own probe port. This check needs no privileges and starts no program, so
-    /// it can run several times a second.
+    /// Tests whether pryvd's nftables rules are loaded, by sending this node a datagram that the rules drop. The test needs no
+    /// privileges and starts no program, so it can run several times a second.
     /// </summary>
     public static bool DropsOwnProbe(Ipv4 own)
     {
@@ -64,8 +63,8 @@ internal sealed class Firewall(NetworkTools tools)
     {
         if (Stopwatch.GetElapsedTime(_lastListing.At) < _lastListing.Duration * ListingBudget)
         {
-            // Test for the table with a dry run of a change. This is cheaper than any nft list command, because even 'list
-            // tables' reads all set elements.
+            // Test whether the nftables table exists by dry-running a change to it. Any nft list command would cost more, because
+            // even 'list tables' reads all set elements.
             var trial = $"add element {Ruleset.Table} {Ruleset.Restricted} {{ 0.0.0.0 }}";
             return (await tools.TryAsync(["nft", "--check", trial], cancel)).Error is null;
         }
@@ -104,9 +103,9 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Resets connections to service targets that no longer exist. The client's socket is closed directly. A firewall rule would
-    /// not be enough, because a client that is waiting for a reply sends no packet that the rule could reject. A client that is
-    /// still connecting is skipped, because its next attempt reaches a new target.
+    /// Resets connections whose target no longer exists, by closing the client's socket. A firewall rule would not work, because
+    /// a client waiting for a reply sends no packets. Clients that are still connecting are skipped, because their next attempt
+    /// reaches a new target.
     /// </summary>
     /// <param name="pids">The pid of one process in each container with its own network, by container address.</param>
     public async Task ResetAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
@@ -128,8 +127,8 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Resets all connections of this node's clients. While the table was missing, the kernel rejected the replies to them, so a
-    /// client could wait forever for a server that has closed its end.
+    /// Resets all connections that clients on this node have opened. While the nftables rules were missing, the kernel rejected
+    /// the replies. A client could therefore wait forever for a server that has already closed the connection.
     /// </summary>
     /// <inheritdoc cref="ResetAsync" path="/param"/>
     public async Task ResetAllAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel) =>

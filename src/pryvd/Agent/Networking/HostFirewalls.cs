@@ -3,12 +3,12 @@ using Pryvd.Network;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>
-/// Finds out whether ufw or firewalld would drop the packets that come out of the tunnel. These packets cannot be tested before
-/// the network is on, and by then the old ports are closed.
+/// Checks the rules of ufw and firewalld to see whether they would drop packets from the WireGuard tunnel. A real test is
+/// possible only once the private network is on, and by then the old ports are already closed.
 /// </summary>
 internal static class HostFirewalls
 {
-    /// <summary>Matches the tunnel and the mirror in the rules of both programs.</summary>
+    /// <summary>Matches all of pryvd's network interfaces, in both ufw and firewalld rules.</summary>
     private const string Interfaces = Ruleset.InterfacePrefix + "+";
 
     public const string UfwCommands =
@@ -17,7 +17,7 @@ internal static class HostFirewalls
     public const string FirewalldCommands =
         $"firewall-cmd --permanent --zone=trusted --add-interface={Interfaces} && firewall-cmd --reload";
 
-    /// <summary>Returns a problem for each active firewall that has no rule for the interfaces.</summary>
+    /// <summary>Returns an error message for each active host firewall that has no rule for pryvd's network interfaces.</summary>
     /// <exception cref="NetworkException">A program could not be run.</exception>
     public static async Task<List<string>> FindObstaclesAsync(NetworkTools tools, int port, CancellationToken cancel)
     {

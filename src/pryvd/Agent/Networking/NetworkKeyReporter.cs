@@ -18,10 +18,10 @@ internal sealed class NetworkKeyReporter(ClusterSession session, LeaderCalls lea
     /// <summary>Delay before a rejected key is sent again, because each attempt adds an entry to the Raft log.</summary>
     private static readonly TimeSpan RejectionBackoff = TimeSpan.FromSeconds(30);
 
-    /// <summary>Empty until the node has loaded its key.</summary>
+    /// <summary>This node's public WireGuard key. Empty until the node has loaded it.</summary>
     public string Key { get; set; } = "";
 
-    /// <summary>Why the cluster rejected the key, or empty.</summary>
+    /// <summary>Why the cluster rejected this node's WireGuard key, or empty.</summary>
     public string Rejection { get; private set; } = "";
 
     /// <summary>Registers the leader's handler. A node may report only its own key.</summary>
@@ -66,7 +66,7 @@ internal sealed class NetworkKeyReporter(ClusterSession session, LeaderCalls lea
         }
         catch (RpcException)
         {
-            // There is no leader at the moment. The next periodic attempt sends the key again.
+            // There is no leader right now. The node's public key is sent again at the next periodic attempt.
         }
     }
 }

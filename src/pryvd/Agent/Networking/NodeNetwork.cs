@@ -56,18 +56,20 @@ internal sealed partial class NodeNetwork : IDisposable
     private volatile string _error = "";
     private ClusterState? _plannedState;
 
-    /// <summary>Whether the table seems to be missing, so that it is verified at once.</summary>
+    /// <summary>Whether the nftables table seems to be missing and must be checked at once.</summary>
     private volatile bool _isSuspect;
 
-    /// <summary>Whether another program removed the rules, and the connections that this broke are not yet reset.</summary>
+    /// <summary>
+    /// True if another program removed pryvd's firewall rules, until the connections that broke as a result have been reset.
+    /// </summary>
     private bool _wasRemoved;
     private volatile string _hostsError = "";
     private (ClusterState State, DateTime HostsWritten)? _named;
 
-    /// <summary>This task is in the completed state whenever the private network is set up.</summary>
+    /// <summary>Completed while the private network is set up.</summary>
     private TaskCompletionSource _on = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The firewall protects the ports of all assignments up to this Raft log index.</summary>
+    /// <summary>The Raft log index of the cluster state from which the firewall rules were last built.</summary>
     private long _protectedIndex;
     private long _verifiedAt;
     private long _lookedUpAt;
@@ -136,7 +138,8 @@ internal sealed partial class NodeNetwork : IDisposable
 
         await CatchUpAsync(ended);
 
-        // A plan without the running containers would cut them off after a restart of the daemon.
+        // List the running containers first. Otherwise, after a daemon restart, the new network configuration would omit them and
+        // cut them off.
         var listed = Task.WhenAny(Directory.Exists(_tools.Folder) ? _containers.RefreshAsync() : Task.CompletedTask);
         await Task.WhenAny(listed, ended, Task.Delay(ListingTimeout, Clock));
         async Task NameContainersAsync(CancellationToken cancel)
@@ -150,7 +153,7 @@ internal sealed partial class NodeNetwork : IDisposable
             Supervise("reporting this node's network key", PollInterval, WhenOn(_keyReporter.ReportAsync)),
             Supervise("naming containers", PollInterval, WhenOn(NameContainersAsync)),
             Supervise("watching the firewall rules", PollInterval, WhenOn(_ => WatchRulesAsync())),
-            Supervise("probing silent nodes", PollInterval, WhenOn(FindDownAsync)),
+            Supervise("probing unresponsive nodes", PollInterval, WhenOn(FindDownAsync)),
             Supervise("probing the private network", ProbeInterval, WhenOn(WatchLinksAsync))
         );
         await Task.WhenAny(ended, all);
@@ -223,7 +226,7 @@ internal sealed partial class NodeNetwork : IDisposable
         }
         catch (Exception end) when (end is OperationCanceledException or StoreException && stop.IsCancellationRequested)
         {
-            // This node's cluster session has ended.
+            // This node has stopped taking part in the cluster.
         }
     }
 
@@ -444,11 +447,11 @@ internal sealed partial class NodeNetwork : IDisposable
         }
         else
         {
-            // A container's route must exist for as long as the table sends connections to it.
+            // Keep a container's route for as long as nftables forwards connections to it.
             await _tunnel.UpdateRoutesAsync(plan, plan.OwnContainers.Concat(current.OwnContainers), cancel);
         }
 
-        // Loads the firewall rules first, so that ports are protected even if the tunnel cannot be set up.
+        // Load the firewall rules first, so that ports are protected even if the tunnel cannot be set up.
         await _firewall.LoadAsync(current, plan, cancel);
         Volatile.Write(ref _protectedIndex, index.Value);
         if (current is null)
@@ -483,8 +486,8 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Records that the machine has network settings that need cleanup later. Also removes the settings of a previous address
-    /// range.
+    /// Records that the machine now has network settings to clean up later. Also removes any settings left from a previous
+    /// address range.
     /// </summary>
     private async Task BeginAsync(NetworkPlan plan, CancellationToken cancel)
     {

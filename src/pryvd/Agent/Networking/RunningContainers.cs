@@ -24,7 +24,7 @@ internal static class RunningContainers
     private static readonly string ListTarget =
         "/containers/json?filters=" + Uri.EscapeDataString($$"""{"label":["{{ContainerRequests.Instance}}"]}""");
 
-    /// <summary>Blocks until the engine has answered.</summary>
+    /// <summary>Blocks until the container engine has answered.</summary>
     /// <param name="known">The previous result. These containers are not inspected again.</param>
     /// <exception cref="Guard.GuardException">The engine rejected a request or did not answer.</exception>
     public static List<RunningContainer> List(Engine engine, IReadOnlyList<RunningContainer> known)

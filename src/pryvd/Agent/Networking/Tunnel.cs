@@ -9,8 +9,8 @@ using Pryvd.Network;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>
-/// Sets up the node's WireGuard interface and its peers. Also sets up the veth pair (the "mirror") through which the node reaches
-/// its own instances.
+/// Sets up the node's WireGuard interface and its peers. Also sets up the veth pair through which the node reaches its own
+/// instances.
 /// </summary>
 internal sealed class Tunnel(NetworkTools tools)
 {
@@ -26,7 +26,7 @@ internal sealed class Tunnel(NetworkTools tools)
     private const int PeersPerCommand = 100;
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The peers that are currently configured on the WireGuard interface, by public key.</summary>
+    /// <summary>The WireGuard interface's current peers, by public key.</summary>
     private readonly Dictionary<string, (WireGuardPeer Peer, IPAddress? Address)> _peers = new(StringComparer.Ordinal);
 
     private string KeyPath => Path.Combine(tools.Folder, "private.key");
@@ -98,8 +98,8 @@ internal sealed class Tunnel(NetworkTools tools)
         );
         await tools.RunAsync(["ip", "-batch", "-"], cancel, script);
 
-        // Records the peers that the interface already has, but not their settings. The next update then treats each peer as
-        // changed, and rewrites or removes it.
+        // Remember the interface's existing peers with empty settings. The next update then sees each peer as changed, and
+        // rewrites or removes it.
         _peers.Clear();
         foreach (var peer in Lines(await tools.RunAsync(["wg", "show", Ruleset.Tunnel, "peers"], cancel)))
         {
@@ -116,7 +116,10 @@ internal sealed class Tunnel(NetworkTools tools)
         return Lines(output).Any(line => !line.Contains($" {address}/", StringComparison.Ordinal));
     }
 
-    /// <summary>Routes exactly these addresses of containers to the mirror.</summary>
+    /// <summary>
+    /// Routes the given container addresses to the veth pair that leads to this node's own instances. Routes for all other
+    /// container addresses are removed.
+    /// </summary>
     public async Task UpdateRoutesAsync(NetworkPlan plan, IEnumerable<string> containers, CancellationToken cancel)
     {
         // The kernel prints each address as a number in the machine's byte order.

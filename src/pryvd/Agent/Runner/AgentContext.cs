@@ -70,7 +70,7 @@ internal sealed record AgentContext
     public required Action<IReadOnlyList<ReturnedProject>> ReportReturnedProjects { get; init; }
 
     /// <summary>
-    /// Data folders that remain on this node after their instance was restarted on another node without this data. Reported as
+    /// Data folders left on this node by instances that were restarted elsewhere without their data. Reported as
     /// <see cref="NodeWarningKind.DataLeftBehind"/>.
     /// </summary>
     public OrphanedDataList OrphanedData { get; } = new();
@@ -79,7 +79,7 @@ internal sealed record AgentContext
 
     public ServedCertificates Certificates { get; } = new();
 
-    /// <summary>The standbys that are stored on this node.</summary>
+    /// <summary>The standby copies of instance data that this node stores.</summary>
     public StandbyRegistry Standbys { get; } = new();
 
     /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>

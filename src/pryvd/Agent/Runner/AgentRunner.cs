@@ -43,7 +43,7 @@ internal sealed class AgentRunner(
     private static readonly TimeSpan ShutdownMargin = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Minimum interval for passing cluster state updates to the agent core when the assignments have not changed.
+    /// Minimum time between two cluster state updates to the agent, unless the node's assigned instances have changed.
     /// </summary>
     private static readonly TimeSpan StateRefreshInterval = TimeSpan.FromMilliseconds(200);
 
@@ -63,7 +63,9 @@ internal sealed class AgentRunner(
 
     public AgentContext Context => context;
 
-    /// <summary>Runs the agent's event loop until the cluster session ends. Instances keep running afterwards.</summary>
+    /// <summary>
+    /// Runs the event loop until this node stops taking part in the cluster. Instances keep running afterwards.
+    /// </summary>
     public async Task RunAsync()
     {
         _ = context.Session.Ended.ContinueWith(_ => _stop.Cancel(), TaskScheduler.Default);
@@ -140,7 +142,7 @@ internal sealed class AgentRunner(
         return reply;
     }
 
-    /// <summary>Returns the status of each program (part) in a component's instances on this node.</summary>
+    /// <summary>Returns the status of each program in a component's instances on this node.</summary>
     public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) =>
         PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
 
@@ -219,8 +221,8 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>
-    /// Detects the leader's reply to the first report that announces a planned daemon stop. This report requests the extended
-    /// leases that keep instances running during the stop.
+    /// Before a planned stop, the daemon sends the leader a report that asks for longer leases, so that instances keep running.
+    /// Watches for the reply to the first such report.
     /// </summary>
     private void TrackStopReport(IReadOnlyList<AgentEffect> effects, List<AgentEvent> events)
     {
@@ -269,13 +271,13 @@ internal sealed class AgentRunner(
             var unverified = session.Context.Trust.Waiting(view.State, self);
             if (trustChanged.IsCompleted)
             {
-                // The check for an outdated disk has just changed its result. That result may be based on a newer cluster state,
-                // so read the state again.
+                // The result of the "restored from an old disk image" check just changed. It may be based on a newer cluster
+                // state, so read the state again.
                 continue;
             }
 
-            // Reports a change of the node's address before passing on new assignments. Enabling the private network changes the
-            // address and restarts instances, and these instances must start with the new address.
+            // Report a change of the node's address first. Enabling the private network changes the address and restarts
+            // instances, which must then start with the new address.
             await PostAddressIfChangedAsync();
             var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with
             {

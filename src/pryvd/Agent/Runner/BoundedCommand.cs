@@ -8,7 +8,6 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The result of a command.</summary>
 /// <param name="ExitCode">Null if the command was killed at its timeout.</param>
 /// <param name="Output">Standard output, truncated at the limit.</param>
 internal sealed record CommandOutcome(int? ExitCode, string Output)
@@ -45,15 +44,15 @@ internal sealed record BoundedCommand(
     /// <summary>The driver that runs the command. If null, the daemon runs the command directly.</summary>
     public IDriver? Driver { get; init; }
 
-    /// <summary>Identifies the container in which the command executes. Null to execute on the host.</summary>
+    /// <summary>The container to run the command in, or null to run it on the host.</summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
     /// <summary>The Unix user to run as, or null for the daemon's own user.</summary>
     public string? User { get; init; }
 
     /// <summary>
-    /// Callback that releases the resources of a command whose input or output is streamed. If the command itself succeeded, the
-    /// exit code from the callback is reported as the command's result.
+    /// For a command with streamed input or output: releases its resources afterwards. If the command succeeded, the callback's
+    /// exit code becomes the result.
     /// </summary>
     public Func<Task<(int ExitCode, string LastWords)>>? Release { get; init; }
 
@@ -140,9 +139,8 @@ internal sealed record BoundedCommand(
     }
 
     /// <summary>
-    /// Runs the command as a child of this daemon. Each given stream is closed when the corresponding stream of the process
-    /// closes. This fallback is needed until version 0.6, because a version 0.1 guard process cannot run commands and may still
-    /// be running after an upgrade.
+    /// Runs the command as a child of this daemon. Each given stream is closed when the process closes its own. Needed until
+    /// version 0.6, because a guard process from 0.1 cannot run commands and may survive an upgrade.
     /// </summary>
     /// <returns>The exit code, or null if the command was killed at its timeout.</returns>
     public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)

@@ -14,7 +14,9 @@ namespace Pryvd.Agent.Runner;
 /// </summary>
 internal static class DataDecisionHandler
 {
-    /// <summary>Adopts the requested folder or resets the instance to empty data.</summary>
+    /// <summary>
+    /// Replaces an instance's missing data with an existing folder or with an empty one, as the operator requested.
+    /// </summary>
     /// <returns>The affected instance, and the reply.</returns>
     /// <exception cref="RpcException">The instance is not on this node, or the decision was rejected or failed.</exception>
     public static async Task<(InstanceId Instance, DecideDataReply Reply)> RunAsync(
@@ -82,8 +84,8 @@ internal static class DataDecisionHandler
     }
 
     /// <summary>
-    /// Whether the given folder is the instance's intact data folder, and the instance is waiting only for a leader to confirm
-    /// that this node's disk is not outdated.
+    /// Whether the folder is the instance's own intact data, and only the leader's confirmation that this disk is not outdated is
+    /// missing.
     /// </summary>
     private static bool IsUnverifiedHome(AgentContext context, Assignment assignment, string folder)
     {

@@ -91,8 +91,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts all requested actions (effects). The agent's state is written to disk before this method returns. Lease renewals do
-    /// not wait for that write, because their processes were recorded on disk before they started.
+    /// Starts all the actions, and writes the agent's state to disk before returning. Lease renewals do not wait for that write,
+    /// because their processes are already recorded on disk.
     /// </summary>
     public void Execute(IReadOnlyList<AgentEffect> effects)
     {
@@ -106,7 +106,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when all effects started so far have finished.</summary>
+    /// <summary>Completes when all actions started so far have finished.</summary>
     public Task WhenDoneAsync()
     {
         lock (_gate)
@@ -311,7 +311,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the failure event for an effect that threw unexpectedly. The agent core requires a result event for each effect.
+    /// Returns the event that reports an action as failed after it threw unexpectedly. The agent's state machine expects a result
+    /// for every action that it requests.
     /// </summary>
     internal static AgentEvent FailureOf(AgentEffect effect, string reason) =>
         effect switch
@@ -402,8 +403,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether the 'thaw' hook must run before the instance serves requests. Follower replicas skip the hook, because they accept
-    /// no writes.
+    /// Whether the 'thaw' hook, which resumes writes, must run before the instance serves requests. Follower replicas skip it,
+    /// because they accept no writes.
     /// </summary>
     private bool NeedsThaw(Assignment assignment) =>
         assignment.Role != InstanceRole.Follower
@@ -542,8 +543,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds the container's image and mounts to the start request. The work is queued, so that an instance's containers do not
-    /// create a shared folder concurrently.
+    /// Adds the container's image and mounts to the start request. This runs in a queue, so that two containers of an instance
+    /// never create the same folder at once.
     /// </summary>
     private async Task<StartRequest> CompleteAsync(StartRequest request)
     {
@@ -556,9 +557,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         return completed;
     }
 
-    /// <summary>
-    /// Whether the agent core manages a process. Processes started for jobs or exec sessions are managed elsewhere.
-    /// </summary>
+    /// <summary>Whether the process is an instance's own, as opposed to one started for a job or an exec session.</summary>
     public static bool IsOfInstance(DriverInstance run) => !JobWork.IsRun(run.Instance) && !ShellContainer.Is(run.Instance);
 
     /// <summary>Sends the driver's process list to the agent core.</summary>

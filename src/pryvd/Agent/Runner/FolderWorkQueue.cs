@@ -13,9 +13,9 @@ internal sealed class FolderWorkQueue : IDisposable
     private readonly SemaphoreSlim _slots = new(MaxConcurrency);
     private readonly Dictionary<string, Task> _last = new(StringComparer.Ordinal);
 
-    /// <summary>Reserves the next position in an instance's queue.</summary>
+    /// <summary>Reserves a place in an instance's work queue, so that operations run in the order of these calls.</summary>
     /// <param name="key">Identifies the instance.</param>
-    /// <param name="work">Starts after all earlier work for the instance has finished.</param>
+    /// <param name="work">The operation. It starts after all earlier operations for the instance have finished.</param>
     /// <returns>
     /// A function that waits until all earlier operations for the instance have finished, and then runs the operation.
     /// </returns>

@@ -10,7 +10,6 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The result of a hook.</summary>
 /// <param name="Error">The error message, or null on success.</param>
 /// <param name="Output">Standard output, if it was requested.</param>
 internal sealed record HookOutcome(string? Error, string Output);
@@ -82,7 +81,6 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         }
     }
 
-    /// <summary>Runs a hook that was already prepared.</summary>
     public static async Task<HookOutcome> RunAsync(
         string hook,
         BoundedCommand prepared,

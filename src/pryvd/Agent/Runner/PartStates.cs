@@ -7,8 +7,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Reports the status of the individual programs (parts) of the instances on this node. The cluster records only the status of an
-/// entire instance.
+/// Reports the status of each program in this node's instances. The cluster itself records only one status per instance.
 /// </summary>
 internal static class PartStates
 {

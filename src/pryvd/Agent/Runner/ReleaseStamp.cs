@@ -6,21 +6,20 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Records in the data folder's marker file which component version has run on the data. The marker file is copied together with
-/// the data. After a restore, it therefore shows whether the 'release' hook must run again.
+/// Records which component version has run on an instance's data. The record is stored in the data folder, so it is copied with
+/// the data. After a restore, it shows whether the 'release' hook must run again.
 /// </summary>
 internal static class ReleaseStamp
 {
     /// <summary>
-    /// Whether the component version that the 'release' hook belongs to has already run on the instance's current data. If so,
-    /// the hook can be skipped.
+    /// Whether the hook's version has already run on the instance's current data. If so, the 'release' hook can be skipped.
     /// </summary>
     public static bool IsCurrent(AgentPaths paths, Assignment hook) =>
         hook.Spec.KeepsData && HomeMarker.TryRead(paths.Home(hook.Instance))?.Released == StampOf(hook);
 
     /// <summary>
-    /// Records the version in the marker file. Called when the process that defines the 'release' hook starts, which happens only
-    /// after the hook has succeeded.
+    /// Records in the data folder's metadata file that the 'release' hook has succeeded for this version. Called when the program
+    /// that defines the hook starts, which happens only after the hook has succeeded.
     /// </summary>
     /// <exception cref="IOException">The data folder's marker file could not be written.</exception>
     public static void Write(AgentPaths paths, Assignment owner)

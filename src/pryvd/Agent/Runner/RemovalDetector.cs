@@ -10,9 +10,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Detects that this node was removed from the cluster, in which case the cluster may run this node's instances elsewhere. A peer
-/// must confirm the removal by reading the latest cluster state with a quorum. A rejected or unanswered request does not count as
-/// confirmation, so a partitioned node keeps its instances running. So does a node that is in contact with a leader.
+/// Detects that this node was removed from the cluster, which may then run its instances elsewhere. A peer must confirm the
+/// removal with a quorum read. A node that gets no such answer, or still hears from a leader, keeps its instances running.
 /// </summary>
 internal sealed class RemovalDetector
 {
@@ -42,7 +41,10 @@ internal sealed class RemovalDetector
     /// <summary>Completes when the removal is confirmed.</summary>
     public Task Confirmed => _confirmed.Task;
 
-    /// <summary>File that records the removal and its epoch, so that no instance starts after a reboot.</summary>
+    /// <summary>
+    /// The file that records that this node was removed from the cluster, and in which epoch, so that no instance starts after a
+    /// reboot.
+    /// </summary>
     private string MarkerPath => _session.Context.Folder.RemovedPath;
 
     public async Task RunAsync(CancellationToken stop)
@@ -107,7 +109,9 @@ internal sealed class RemovalDetector
 
     private bool HasLeaderContact => _session.Leads || _session.LeaderSilence < LeaderTimeout;
 
-    /// <returns>The epoch of the cluster that removed this node, or null if no peer confirms a removal.</returns>
+    /// <returns>
+    /// The cluster's epoch (a counter of recoveries) if a peer confirms that this node was removed, otherwise null.
+    /// </returns>
     private async Task<long?> FindAsync(CancellationToken stop) => (await QueryAllAsync(stop)).FirstOrDefault(IsProof)?.Epoch;
 
     private bool IsProof(RemovalAnswer? answer) => answer is { Removed: true } && answer.Epoch >= _session.Epoch.Value;
@@ -132,8 +136,8 @@ internal sealed class RemovalDetector
         }
         catch (RpcException)
         {
-            // The peer is unreachable, runs an older version, or cannot reach a quorum. None of these cases is evidence of a
-            // removal.
+            // The peer is unreachable, runs an older version, or has no quorum. None of this proves that this node was removed
+            // from the cluster.
             return null;
         }
     }

@@ -7,20 +7,17 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Cleans up a machine that was removed from the cluster. Data of instances that now run on other nodes is listed in the
-/// machine's status and deleted after a retention period. Data that exists nowhere else is kept. The period is counted in hours
-/// of daemon uptime. It restarts whenever one more instance is found running elsewhere, because that instance may lack its latest
-/// data.
+/// Cleans up a machine that was removed from the cluster. Data that exists nowhere else is kept. Data of instances that now run
+/// elsewhere is listed in the status, and deleted after a number of hours of daemon uptime. That count restarts each time another
+/// instance turns up elsewhere, because the instance may lack its latest data.
 /// </summary>
-/// <param name="catalog">The instance data on this machine.</param>
-/// <param name="countFile">
-/// Path of the file that stores the elapsed hours of the retention period, and the instances for which they are counted.
-/// </param>
+/// <param name="catalog">Lists the instance data that is stored on this machine.</param>
+/// <param name="countFile">Path of the file that counts how many hours the instances' data has been retained so far.</param>
 internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
 {
     /// <summary>Deletes the data folders whose retention has expired.</summary>
     /// <param name="elsewhere">Instances that are healthy on other nodes.</param>
-    /// <param name="retentionHours">The retention, or 0 to retain the data forever.</param>
+    /// <param name="retentionHours">How many hours to keep the data, or 0 to keep it forever.</param>
     /// <param name="log">Receives a message for each deletion.</param>
     /// <returns>A status message about the remaining data, or an empty string.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
@@ -37,8 +34,8 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
 
         if (here.Exists(home => !counted.Contains(home.ToString())))
         {
-            // Restarts the retention period. The instance may have just started elsewhere from an old backup, so the local data
-            // may still be needed.
+            // Restart the retention period. The instance may have just been restored on another node from an old backup, so the
+            // data on this node may still be needed.
             hours = 0;
             Write(hours, counted.Union(here.Select(home => home.ToString())));
         }

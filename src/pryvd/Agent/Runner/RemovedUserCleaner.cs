@@ -10,9 +10,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Deletes the leftover data of users who were removed from an instance. Such data remains if the instance was restored from an
-/// older copy or was offline during the removal. The cleanup records its progress in the data folder's marker file, so the
-/// progress is copied together with the data.
+/// Deletes leftover data of removed users. An instance has such data if it was restored from an older copy or was offline during
+/// the removal. Progress is stored in the data folder's marker file, so it is copied with the data.
 /// </summary>
 /// <param name="userLocks">Ensures that only one hook at a time runs for each user.</param>
 /// <param name="logger">Receives warnings when a user's data is lost.</param>
@@ -34,7 +33,7 @@ internal sealed class RemovedUserCleaner(
     public static RemovedUserCleaner Create(AgentContext context) =>
         new(context.Session.Store, context.Self.Paths, context.UserLocks, context.Hooks, context.Session.Context.Logger);
 
-    /// <summary>The log position up to which this node knows about removed users.</summary>
+    /// <summary>The Raft log position up to which this node knows which users were removed.</summary>
     public string CurrentPosition => UserTombstoneRow.Position(State.Cluster!.Epoch, store.Applied);
 
     /// <summary>Returns the removed users whose data may still be in the instance's data folder, without duplicates.</summary>
@@ -50,8 +49,8 @@ internal sealed class RemovedUserCleaner(
         && !TryMarkClean(assignment.Instance.Parent);
 
     /// <summary>
-    /// If the data folder contains no data of removed users, records this fact in its marker file. Without the record, users who
-    /// are created later could be mistaken for removed users.
+    /// Checks that the data folder has no data of removed users, and notes this in the folder's metadata file. Without that note,
+    /// users created later could be mistaken for removed ones.
     /// </summary>
     /// <returns>Whether the folder is free of removed users' data.</returns>
     /// <exception cref="IOException">The data folder's marker file cannot be read or written.</exception>
@@ -117,7 +116,7 @@ internal sealed class RemovedUserCleaner(
     /// learns of the removal late.
     /// </summary>
     /// <param name="mayHaveNewUsers">
-    /// Whether users may have been added to the instance. If true, the data folder's marker file is rewritten.
+    /// Whether the instance may have gained users. If so, the file that identifies its data folder is rewritten.
     /// </param>
     /// <param name="suspend">Takes the instance out of service until the data is deleted.</param>
     /// <returns>
@@ -150,7 +149,7 @@ internal sealed class RemovedUserCleaner(
 
         MarkServing(assignment.Instance, position, mayHaveNewUsers);
 
-        // Only the primary replica can delete user data. A follower repeats this check if it becomes the primary.
+        // Only the primary replica can delete user data. A follower checks again if it becomes the primary.
         if (!isPrimary)
         {
             return "";
@@ -164,11 +163,11 @@ internal sealed class RemovedUserCleaner(
         $"{assignment.Instance} has data of {FormatNames(users)}, who had been removed or moved to another instance. "
         + $"{assignment.Instance.Component} has no delete hook, so you must delete that data manually";
 
-    /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
-    /// <param name="marker">The data's marker file, which records how old the data is. Null if the age is unknown.</param>
+    /// <summary>Checks whether data that is about to be restored or reused still contains removed users.</summary>
+    /// <param name="marker">The metadata file of the data, which shows how old the data is. Null if the age is unknown.</param>
     /// <returns>
-    /// Two messages. Problem explains why the data must not be used. If there is no problem, Notice may warn about reused user
-    /// names. Both are empty if there is nothing to report.
+    /// Problem says why the data must not be used. If there is no problem, Notice may warn about reused user names. Both are
+    /// empty if there is nothing to report.
     /// </returns>
     public (string Problem, string Notice) Check(Assignment assignment, HomeMarker? marker)
     {
@@ -235,10 +234,10 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Creates the marker file content for a data folder, given the time of the data as stated by an operator. Users who were
-    /// removed before that time are assumed to be absent from the data.
+    /// Creates the marker file for a data folder whose age an operator has stated. Users removed before that time are assumed not
+    /// to be in the data.
     /// </summary>
-    /// <param name="time">The date of the data, in cluster time.</param>
+    /// <param name="time">When the data was last up to date, in cluster time.</param>
     public HomeMarker MarkerAsOf(Assignment assignment, DateTimeOffset time) =>
         HomeMarker.Create(State.Cluster!.Id, assignment, time) with
         {
@@ -249,9 +248,9 @@ internal sealed class RemovedUserCleaner(
                 ?? "",
         };
 
-    /// <summary>Records in the data folder's marker file that the folder no longer contains data of removed users.</summary>
+    /// <summary>Records in the data folder's metadata file that the folder no longer contains data of removed users.</summary>
     /// <param name="position">
-    /// The value that <see cref="CurrentPosition"/> had before the component was queried for its users.
+    /// The value of <see cref="CurrentPosition"/>, read before the component was asked for its list of users.
     /// </param>
     /// <exception cref="IOException">The write failed.</exception>
     public void MarkClean(InstanceId instance, string position)
@@ -263,17 +262,16 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Records in the data folder's marker file the log position up to which removed users' data has been deleted. The position
-    /// does not advance past a removed user whose data a job still retains. Called when <see cref="FindInHome"/> finds no users
-    /// to delete.
+    /// Records in the data folder how far the data of removed users has been deleted, as a Raft log position. The position stops
+    /// before any user whose data a job still keeps. Called when <see cref="FindInHome"/> finds nothing to delete.
     /// </summary>
     /// <param name="position">
-    /// The value that <see cref="CurrentPosition"/> had before the folder was checked for removed users.
+    /// The log position (<see cref="CurrentPosition"/>), read before the data folder was searched for data of removed users.
     /// </param>
     /// <param name="mayHaveNewUsers">
-    /// Whether users may have been added to the instance. If true, the data folder's marker file is rewritten.
+    /// Whether the instance may have gained users. If so, the file that identifies its data folder is rewritten.
     /// </param>
-    /// <returns>Whether the marker file now records every removed user as deleted.</returns>
+    /// <returns>Whether the data folder's metadata file now says that the data of all removed users has been deleted.</returns>
     private bool AdvanceMarker(InstanceId instance, string position, bool mayHaveNewUsers)
     {
         if (UsersOf(instance) is not { } homeUsers)
@@ -295,13 +293,13 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Records in the data folder's marker file that current users are writing to the folder, although some data of removed users
-    /// remains.
+    /// Records in the data folder's marker file that the folder is in use although it still has data of removed users.
     /// </summary>
-    /// <param name="position">The value of <see cref="CurrentPosition"/> from before the call of
-    /// <see cref="HasReusedNames"/>.</param>
+    /// <param name="position">
+    /// The log position (<see cref="CurrentPosition"/>), read before calling <see cref="HasReusedNames"/>.
+    /// </param>
     /// <param name="mayHaveNewUsers">
-    /// Whether users may have been added to the instance. If true, the data folder's marker file is rewritten.
+    /// Whether the instance may have gained users. If so, the file that identifies its data folder is rewritten.
     /// </param>
     private void MarkServing(InstanceId instance, string position, bool mayHaveNewUsers)
     {
@@ -345,8 +343,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Finds removed users whose names the cluster no longer stores. The component's 'users' hook lists the users that have data
-    /// in the instance. Any listed user that the cluster does not assign to this instance counts as removed.
+    /// Finds removed users whose names the cluster has discarded. The 'users' hook lists everyone with data in the instance.
+    /// Anyone that the cluster does not place in this instance counts as removed.
     /// </summary>
     private async Task<string?> ListAsync(
         Assignment assignment,
@@ -387,8 +385,8 @@ internal sealed class RemovedUserCleaner(
 
     private HomeUsers UsersOf(InstanceId instance, HomeMarker marker)
     {
-        // A clone starts with a copy of another instance's data, and no job deletes removed users from it. A clone is therefore
-        // always treated as restored data, and is checked against the users of the original instance.
+        // A clone starts with a copy of another instance's data, and no job deletes removed users from it. So treat it like
+        // restored data, and check it against the users of the original instance.
         var (users, first) = (store.Users, Clones.OriginOf(State, instance).First);
         return new HomeUsers(
             first == instance.First ? marker : marker with { IsReturned = true },
@@ -399,8 +397,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Writes the data folder's marker file if necessary. To save disk writes, the file is written only if users were added or
-    /// removed, if the flag for restored data has changed, or if a new user has the name of a removed user.
+    /// Writes the data folder's metadata file, but only when necessary, to save disk writes. It is necessary if users were added
+    /// or removed, if the "restored data" flag has changed, or if a new user has the name of a removed user.
     /// </summary>
     private void Write(InstanceId instance, HomeUsers homeUsers, HomeMarker next, bool mayHaveNewUsers = false)
     {
@@ -416,8 +414,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Returns the log position up to which the data folder is free of removed users' data. This is the current position, unless
-    /// a job still retains the data of a removed user.
+    /// Returns the log position up to which all removed users have been deleted from the data folder. This is the current
+    /// position, unless a job is still keeping one user's data.
     /// </summary>
     private string CleanUpTo(HomeUsers homeUsers, string position) =>
         homeUsers.Removed.FirstOrDefault(IsRetainedByJob) is { } retained

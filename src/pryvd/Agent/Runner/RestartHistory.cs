@@ -45,7 +45,9 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     private long NowMs => clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Records a process exit. The count is written to disk shortly afterwards.</summary>
-    /// <param name="instance">The instance that exited, or the program (part) within the instance.</param>
+    /// <param name="instance">
+    /// The instance whose process exited. If the instance runs several programs, the id also names the program.
+    /// </param>
     /// <param name="run">Id of the process, unique on this node.</param>
     /// <param name="description">Describes the exit.</param>
     public void Count(InstanceId instance, long run, string description)
@@ -67,7 +69,7 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
         }
     }
 
-    /// <summary>Returns the counts for the report to the leader.</summary>
+    /// <summary>Returns the restart counts to include in this node's next report to the leader.</summary>
     public IEnumerable<RestartReport> Reports()
     {
         lock (_gate)

@@ -8,10 +8,7 @@ namespace Pryvd.Agent.Runner;
 /// <summary>Applies replica roles by running the component's hooks.</summary>
 internal static class RoleHooks
 {
-    /// <summary>
-    /// The longest time that a normal lease can last. If a lease expires later than this, the attempt to shorten the lease has
-    /// failed.
-    /// </summary>
+    /// <summary>The longest that a normal lease can last. A later expiry shows that shortening the lease has failed.</summary>
     private const long MaxLeaseMs = 3_600_000;
 
     private static readonly Dictionary<string, string> Stopped = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };

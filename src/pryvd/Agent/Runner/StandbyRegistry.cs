@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The status of the standby copies of instance data on this node, for the node's reports to the leader.</summary>
+/// <summary>Tracks the status of the standby copies stored on this node, so that it can be reported to the leader.</summary>
 internal sealed class StandbyRegistry
 {
     private readonly ConcurrentDictionary<InstanceId, StandbyCopy> _all = new();
@@ -23,26 +23,31 @@ internal sealed class StandbyRegistry
     public void Remove(InstanceId instance) => _all.TryRemove(instance, out _);
 
     /// <summary>
-    /// Requests a number of consecutive syncs of a standby, even if no data has changed. A standby alternates between two
-    /// directory trees, so after two syncs all of its data is at least as recent as the request.
+    /// Forces a number of syncs of a standby copy, even if no data has changed. Syncs alternate between two folders, so it takes
+    /// two syncs to refresh all the data.
     /// </summary>
     public void RequestRounds(InstanceId instance, int rounds) =>
         _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
 
     public bool IsRoundRequested(InstanceId instance) => _requestedRounds.GetValueOrDefault(instance) > 0;
 
-    /// <summary>Counts one requested refresh as complete. Call only for a refresh that started after the request.</summary>
+    /// <summary>
+    /// Records that one requested sync of the standby copy is complete. Call this only for a sync that started after the request.
+    /// </summary>
     public void CompleteRound(InstanceId instance) =>
         _requestedRounds.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
 
     /// <summary>
-    /// Requests a final standby refresh because the instance's machine is shutting down. The refresh starts after this call.
+    /// Requests a last sync of the standby copy, because the instance's machine is shutting down. The sync starts after this
+    /// call.
     /// </summary>
-    /// <returns>The error of the refresh; empty on success.</returns>
+    /// <returns>The error of the final standby sync, or an empty string on success.</returns>
     public Task<string> RequestLastRound(InstanceId instance) =>
         _lastRounds.GetOrAdd(instance, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
-    /// <summary>Removes and returns the pending request for a final standby refresh. Returns null if there is none.</summary>
+    /// <summary>
+    /// Takes the pending request to sync a standby copy one last time before a shutdown. Returns null if there is none.
+    /// </summary>
     public TaskCompletionSource<string>? TakeLastRoundRequest(InstanceId instance) =>
         _lastRounds.TryRemove(instance, out var request) ? request : null;
 

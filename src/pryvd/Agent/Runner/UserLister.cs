@@ -9,7 +9,7 @@ internal sealed class UserLister(HookRunner hooks)
     /// Reads the user names of a running instance page by page. Stops at an empty page, or when a page ends with the same name as
     /// an earlier page, because some components ignore paging.
     /// </summary>
-    /// <param name="onPage">Receives the names of each page.</param>
+    /// <param name="onPage">Called with the user names on each page.</param>
     /// <returns>An error, or null if all users were listed.</returns>
     public async Task<string?> ReadAsync(
         Assignment assignment,

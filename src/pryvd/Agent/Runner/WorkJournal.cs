@@ -23,8 +23,7 @@ internal sealed partial class WorkJournal(LocalStore store)
     public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail, string Code = "");
 
     /// <summary>
-    /// Ids of the job steps that are currently assigned to this node. The journal always keeps the entries for these steps, so
-    /// that the steps are not run twice.
+    /// Ids of the job tasks currently assigned to this node. Their records are never pruned, so that no task runs twice.
     /// </summary>
     public IReadOnlySet<string> Wanted { get; set; } = new HashSet<string>(StringComparer.Ordinal);
 
@@ -43,7 +42,9 @@ internal sealed partial class WorkJournal(LocalStore store)
             .OfType<StartedWork>()
             .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail) { Code = entry.Code });
 
-    /// <summary>Stores an entry durably. The oldest entries are dropped long after their jobs have finished.</summary>
+    /// <summary>
+    /// Durably records that a job task has started. Old records are dropped long after their jobs have finished.
+    /// </summary>
     public void Put(StartedWork work)
     {
         lock (_gate)

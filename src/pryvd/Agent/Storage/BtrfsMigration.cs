@@ -239,7 +239,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
     }
 
-    /// <summary>Removes the file system that this object has created.</summary>
+    /// <summary>Removes the new Btrfs file system that this migration created.</summary>
     private void Discard()
     {
         if (Directory.Exists(NewMount))
@@ -293,7 +293,8 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
     }
 
     /// <summary>
-    /// Copies a folder's retention record and updates the inode number in it, because the copied folder has a different inode.
+    /// Copies the file that says how long a folder is retained. The file contains the folder's inode number, which is updated to
+    /// that of the copied folder.
     /// </summary>
     private void CopyRetentionRecord(string folder)
     {

@@ -28,7 +28,6 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
     /// <summary>The end of the last complete line that was read.</summary>
     public AccessLogPosition Position { get; private set; } = position;
 
-    /// <summary>Reads the new lines.</summary>
     /// <param name="onLine">Receives each line without its newline.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public void Read(Action<ReadOnlyMemory<byte>> onLine)

@@ -50,7 +50,7 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
         _logs.Values.ToList().ForEach(log => log.Dispose());
     }
 
-    /// <summary>Waits for the poll interval or, if this node runs no proxy, until the assignments change.</summary>
+    /// <summary>Waits for the poll interval. If this node runs no proxy, waits until the assigned instances change.</summary>
     private Task WaitAsync(Task ended, Task moved, TimeSpan interval) =>
         Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval) : moved);
 

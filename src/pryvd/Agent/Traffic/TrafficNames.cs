@@ -47,7 +47,7 @@ internal sealed class TrafficNames
         }
     }
 
-    /// <summary>Returns the route for a requested host, or an empty string.</summary>
+    /// <summary>Returns the route host name or wildcard pattern that matches the requested host, or an empty string.</summary>
     public string Host(string requested) =>
         HostPattern
             .MatchingWildcards(requested)

@@ -19,7 +19,10 @@ internal sealed class TrafficSeries(TimeSpan firstSeen)
     private readonly Bucket _total = new();
 
     /// <summary>Counts one request.</summary>
-    /// <param name="now">The current time. Null for a request that is not recent, which is then added only to the totals.</param>
+    /// <param name="now">
+    /// The current time, or null if the request is old. An old request counts towards the totals but not towards the current
+    /// rates.
+    /// </param>
     public void Add(AccessLine line, TimeSpan? now)
     {
         _total.Add(line);

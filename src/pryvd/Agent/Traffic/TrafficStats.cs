@@ -38,7 +38,7 @@ internal sealed class TrafficStats(TimeProvider clock)
         }
     }
 
-    /// <summary>Drops the series of proxies that are no longer on this node.</summary>
+    /// <summary>Removes the metrics of proxies that no longer run on this node.</summary>
     public void RetainProxies(IReadOnlySet<string> proxies)
     {
         lock (_gate)
@@ -82,7 +82,7 @@ internal sealed class TrafficStats(TimeProvider clock)
         }
     }
 
-    /// <summary>Identifies a series.</summary>
+    /// <summary>Identifies one time series of traffic statistics.</summary>
     /// <param name="Proxy">The instance that wrote the log.</param>
     /// <param name="Host">The route's host name, or empty if no route matches.</param>
     /// <param name="Instance">The instance that responded, or empty.</param>

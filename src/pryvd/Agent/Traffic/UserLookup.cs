@@ -9,9 +9,9 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Tells the proxies on this node which instance stores a user's data, given the user's host name. Answers from the local cluster
-/// state. Uses nginx's auth_request protocol on a Unix socket: <c>GET /HOST</c> returns 204 with the instance in the <c>Home</c>
-/// header, or 403 for an unknown user.
+/// Lets the proxies on this node look up which instance serves a user's host name, using the local cluster state. Speaks nginx's
+/// auth_request protocol on a Unix socket: <c>GET /HOST</c> returns 204 with the instance in the <c>Home</c> header, or 403 for
+/// an unknown user.
 /// </summary>
 internal sealed class UserLookup(ClusterSession session, string path)
 {

@@ -6,7 +6,7 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup.Snapshots;
 
 /// <summary>This node's record of an instance's last backup, used to detect the files that changed since then.</summary>
-/// <param name="Ended">A time after the backup process last touched any file.</param>
+/// <param name="Ended">A time at which the backup process had finished touching files.</param>
 /// <param name="Files">A hash of the path and inode of each backed-up file; see <see cref="TreeCopy.Identities"/>.</param>
 internal sealed record LastBackupRecord(string Copy, DateTimeOffset Ended, IReadOnlySet<ulong> Files)
 {

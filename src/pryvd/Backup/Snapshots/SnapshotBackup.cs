@@ -8,7 +8,6 @@ namespace Pryvd.Backup.Snapshots;
 /// instance runs. Then the instance is frozen, and the remaining changes are copied. Finally, the instance resumes and the
 /// snapshot folder is backed up.
 /// </summary>
-/// <param name="writer">Writes to the repository.</param>
 /// <param name="home">The instance's data folder.</param>
 /// <param name="freeze">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
 internal sealed class SnapshotBackup(
@@ -22,8 +21,8 @@ internal sealed class SnapshotBackup(
     private const int MaxLivePasses = 5;
 
     /// <summary>
-    /// Copying the changed files is repeated until one repetition finishes within this time. The instance is then frozen for a
-    /// final copy, which takes about as long.
+    /// Changed files are copied repeatedly until one pass takes less than this. The instance is then frozen for a last pass of
+    /// about the same length.
     /// </summary>
     private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
@@ -69,8 +68,8 @@ internal sealed class SnapshotBackup(
                 return null;
             }
 
-            // Deletes this node's record of the last backup, which is needed only when the snapshot is made by copying files. A
-            // Btrfs snapshot preserves inodes and change times, so restic can detect changed files without the record.
+            // Delete the record of the last backup, which only snapshots made by copying need. A Btrfs snapshot preserves inodes
+            // and ctimes, so restic detects changed files by itself.
             if (File.Exists(task.Before))
             {
                 DurableFile.Delete(task.Before);

@@ -12,7 +12,7 @@ namespace Pryvd.Backup.Snapshots;
 /// </summary>
 /// <param name="source">The folder that the instance writes to.</param>
 /// <param name="copy">An empty private folder, preferably on the same file system.</param>
-/// <param name="now">The local machine's time, which file timestamps use.</param>
+/// <param name="now">The current time on this machine, for comparison with file timestamps.</param>
 /// <param name="readAt">Files with a later ctime count as recently written, regardless of their mtime. Null if unknown.</param>
 internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, DateTimeOffset? readAt)
 {
@@ -32,7 +32,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
     private const long NanosPerMilli = 1_000_000;
 
-    /// <summary>Safety margin, because the kernel's clock for file timestamps lags slightly.</summary>
+    /// <summary>A safety margin for comparing file timestamps, because the kernel's clock for them lags slightly.</summary>
     private const long MarginMs = 100;
 
     private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
@@ -52,8 +52,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private long _entries;
 
     /// <summary>
-    /// The hashes of the path and inode of each file in the previous backup (see <see cref="Identities"/>). A newly copied file
-    /// must not have the same path and inode as in the previous backup, or restic could skip it as unchanged.
+    /// A hash of the path and inode of each file in the previous backup (see <see cref="Identities"/>). A newly copied file must
+    /// not match any of them, or restic could skip it as unchanged.
     /// </summary>
     public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
 
@@ -82,7 +82,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>
-    /// Returns whether a hard-linked file was modified after the last update. If so, the snapshot is inconsistent.
+    /// Returns whether a file that the snapshot hard-links to was modified after the last copy pass. If so, the snapshot is
+    /// inconsistent.
     /// </summary>
     public bool HasModifiedLink()
     {
@@ -95,8 +96,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// wrongly skip. Restic skips a file whose path, inode, size and mtime are the same as in the previous backup. This can
     /// happen to a changed file, because inode numbers are reused and memory-mapped writes may change neither size nor mtime.
     /// </summary>
-    /// <returns>The hashes, and whether a copied file matches <see cref="SavedIdentities"/> and could be skipped by
-    /// restic.</returns>
+    /// <returns>
+    /// The hashes, and whether restic could wrongly skip a copied file because its hash is in <see cref="SavedIdentities"/>.
+    /// </returns>
     public (IReadOnlySet<ulong> All, bool HasReused) Identities()
     {
         var all = new HashSet<ulong>();
@@ -170,7 +172,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         /// <summary>The block hashes of the copied file. Null if the file is hard-linked instead of copied.</summary>
         public CopiedContent? Content { get; init; }
 
-        /// <summary>The inode of the copied file, if there is <see cref="Content"/>.</summary>
+        /// <summary>The inode of the copy. Set only if <see cref="Content"/> is not null.</summary>
         public ulong CopyInode { get; init; }
     }
 
@@ -288,7 +290,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             Remove(to, known, name);
             if ((!stat.IsFile || (!wasThere && tree.IsCold(stat) && stat.Changed < tree._readAt)) && from.TryLink(name, to, name))
             {
-                // Checks the hard-linked file again, because the source file may have been replaced in the meantime.
+                // Check the new hard link, because the source file may have been replaced just before it was linked.
                 if (to.Stat(name) is { } linked && (!linked.IsFile || tree.IsCold(linked)))
                 {
                     known.Children[name] = new CopyEntry { Stat = linked };
@@ -333,8 +335,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         }
 
         /// <summary>
-        /// Creates an empty file and returns its inode number. The number is guaranteed to differ from that of the file at the
-        /// same path in the previous backup, so that restic does not skip the file.
+        /// Creates an empty file and returns its inode number. The number always differs from the one that this path had in the
+        /// previous backup, so restic does not skip the file as unchanged.
         /// </summary>
         private ulong Create(DiskFolder to, string name, string path)
         {

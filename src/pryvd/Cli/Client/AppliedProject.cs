@@ -9,9 +9,9 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// A compose project that is about to be applied, with the checks that protect its data. A project record lists where the project
-/// came from and which data folders it uses. The record is stored in a component variable, so it survives the deletion of the
-/// component and is not changed by a rollback.
+/// A compose project that is about to be applied, with checks that protect its data. The checks use a stored record of where the
+/// project came from and which data folders it uses. That record is a cluster variable, so it survives deleting or rolling back
+/// the component.
 /// </summary>
 internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
 {
@@ -101,7 +101,7 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
-            // There is no project record to delete, because the component was not imported from a compose project.
+            // The component was not imported from a compose project, so there is nothing to delete.
         }
     }
 

@@ -19,8 +19,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <param name="yes">Skips the confirmation.</param>
     /// <param name="isDetached">Returns without waiting for the instances.</param>
     /// <param name="ifVersion">
-    /// The version that the single component in the request must currently have for the change to be applied. If null, the
-    /// version on which the plan was based is required.
+    /// Apply the change only if the component is currently at this version. The request must then contain only one component. If
+    /// null, the component must still be at the version that was used for the plan.
     /// </param>
     public async Task Run(bool yes, bool isDetached, long? ifVersion)
     {

@@ -11,7 +11,7 @@ namespace Pryvd.Cli.Client;
 /// reasons. No repository is created if the cluster rejects the settings, and the cluster has stored the key before anything is
 /// encrypted with it.
 /// </summary>
-/// <param name="currentSettings">The previous settings by key, without JSON quotes.</param>
+/// <param name="currentSettings">The current backup settings by key, without JSON quotes.</param>
 internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, string> currentSettings)
 {
     /// <returns>Whether the repository was created.</returns>

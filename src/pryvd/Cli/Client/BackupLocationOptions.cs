@@ -39,7 +39,7 @@ internal sealed class BackupLocationOptions
         };
 
     /// <summary>
-    /// Returns the location from the command line or the environment, or null if the cluster's setting applies.
+    /// Returns the backup location given on the command line or in the environment, or null to use the cluster's setting.
     /// </summary>
     public string? ExplicitLocation(Call call) =>
         call.Value(Location) ?? (call.Terminal.Environment(LocationVariable) is { Length: > 0 } named ? named : null);
@@ -53,8 +53,8 @@ internal sealed class BackupLocationOptions
             : null;
 
     /// <summary>
-    /// Filters out each backup of another cluster that has the same name as a backup of this cluster. Such name clashes occur
-    /// when clusters that share a backup repository use the same instance names.
+    /// Hides another cluster's backups of an instance or user if this cluster has backups under the same name. This happens when
+    /// two clusters share a backup repository and use the same instance names.
     /// </summary>
     public async Task<IReadOnlyList<StoredBackup>> OwnAsync(Call call, IReadOnlyList<StoredBackup> copies)
     {
@@ -116,8 +116,8 @@ internal sealed class BackupLocationOptions
     }
 
     /// <summary>
-    /// If the location is a folder on the nodes and the CLI runs on another machine, requires the command to run on a node that
-    /// has the folder.
+    /// Throws if the backups are in a folder on the nodes and the CLI runs on another machine. The command must then run on a
+    /// node that has the folder.
     /// </summary>
     /// <exception cref="RunOnNodeException">The command must run on a node.</exception>
     /// <exception cref="CliException">The node with the folder cannot be reached.</exception>

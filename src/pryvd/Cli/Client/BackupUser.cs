@@ -37,13 +37,11 @@ internal sealed class BackupUser
     }
 
     /// <summary>
-    /// Returns the name under which the requested backup is stored. The name comes from the --user option if given, otherwise
-    /// from <paramref name="other"/>.
+    /// Returns the name under which to look for backups: from the --user option, or else from <paramref name="other"/>.
     /// </summary>
-    /// <param name="other">The name passed as an argument, or null.</param>
+    /// <param name="other">The name given as a positional argument instead of --user, or null.</param>
     /// <exception cref="CliException">
-    /// Exactly one of --user and the name argument is required, but neither or both were given. Also thrown if several components
-    /// have backups of the user.
+    /// Neither or both of --user and the name argument were given, or several components have backups of the user.
     /// </exception>
     public string SubjectOr(Call call, string? other, IReadOnlyList<StoredBackup> copies) =>
         (call.Value(Name), other) switch

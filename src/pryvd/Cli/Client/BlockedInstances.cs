@@ -60,13 +60,13 @@ internal sealed class BlockedInstances(Call call)
         _next = Deadline.In(PollInterval);
     }
 
-    /// <summary>Returns whether the instance is waiting for the leader to assign a node or the current version.</summary>
+    /// <summary>Returns whether the instance is waiting for the leader to give it a node or the current version.</summary>
     private static bool WaitsForLeader(Instance instance, Component component) =>
         instance.Node == "" || instance.State == ComponentFormatter.Unknown || instance.SpecVersion < component.Version;
 
     /// <summary>
-    /// Returns the cache key for the reason why an instance is waiting. All instances of a component that have no node yet share
-    /// one key, because they wait for the same reason.
+    /// Returns the key under which an instance's reason for waiting is cached. A component's unplaced instances all wait for the
+    /// same reason, so they share one key.
     /// </summary>
     private static string KeyOf(Instance instance) => instance.Node == "" ? instance.Id.Split('/')[0] : instance.Id;
 }

@@ -83,8 +83,8 @@ internal sealed class CloneFlow(Call call, bool yes)
             return;
         }
 
-        // It is safe to upload the artifacts and secrets, because the running component version does not use them. Even a changed
-        // secret of a compose project is stored under a new variable name, so the old value stays in place.
+        // Uploading the artifacts and secrets does not affect the running version, which does not use them. A changed secret of a
+        // compose project gets a new variable name, so the old value stays in place.
         await new ArtifactUpload(call).Upload(files.Uploads);
         await files.Secrets.UploadAsync(call);
         foreach (var request in requests)

@@ -10,16 +10,11 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 /// <param name="node">Name or id of the node.</param>
 /// <param name="before">The node's instances when the drain was requested.</param>
-/// <param name="job">Id of the drain job, or 0 for none.</param>
-/// <param name="jobEnded">
-/// Completes when the drain job ends. The wait depends on the job, because only the job knows which instances must leave the
-/// node.
-/// </param>
+/// <param name="job">Id of the job that drains the node, or 0 if there is none.</param>
+/// <param name="jobEnded">Completes when the drain job ends. Only that job knows which instances must leave the node.</param>
 internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task jobEnded)
 {
-    /// <summary>
-    /// The value of a component's 'home' setting which means that its instances stay on their node during a drain.
-    /// </summary>
+    /// <summary>With 'home: wait' in the component file, instances stay on their node when it is drained.</summary>
     private const string Stays = "wait";
 
     /// <summary>Interval at which the command explains why instances are still on the node.</summary>

@@ -10,7 +10,6 @@ internal sealed class ExecClient(Call call) : IDisposable
     private const int ChunkBytes = 64 << 10;
     private readonly SemaphoreSlim _writeLock = new(1);
 
-    /// <param name="request">The command to run.</param>
     /// <param name="hasTerminal">Whether the process gets a terminal instead of pipes.</param>
     /// <returns>The process's exit code.</returns>
     public async Task<int> RunAsync(ProgramOrder request, bool hasTerminal)

@@ -8,8 +8,7 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The existing component that an earlier import of the same compose project created. A repeated import reuses this component's
-/// folder names and secret names.
+/// The component created by an earlier import of the same compose project. A new import reuses its folder names and secret names.
 /// </summary>
 /// <param name="Vars">The variables in the component's scope, with their values.</param>
 /// <param name="Versions">The current version first, then the older versions available for rollback.</param>
@@ -27,8 +26,8 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         new(await VarsAsync(call, component), await VersionsAsync(call, component));
 
     /// <summary>
-    /// Loads the project if a cluster is reachable. Otherwise returns <see cref="None"/>, with a warning if the cluster might use
-    /// different folder names.
+    /// Loads what the cluster stores about this compose project. If no cluster is reachable, returns <see cref="None"/> and warns
+    /// if the cluster might use different folder names.
     /// </summary>
     public static async Task<ExistingProject> IfReachableAsync(Call call, ImportedProject project)
     {

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Client;
 /// Reports a component update that failed and is being rolled back. Shows the output of the process that failed, and the
 /// component version that runs after the rollback.
 /// </summary>
-/// <param name="versions">The version that the command applied, by component.</param>
+/// <param name="versions">For each component, the version that the command applied.</param>
 internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> versions)
 {
     /// <summary>

@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Reads the state of the HTTPS components from the cluster.</summary>
+/// <summary>Reads the cluster's HTTPS proxy settings and status.</summary>
 internal static class FrontDoorState
 {
     /// <summary>Returns null if the variable is not set.</summary>

@@ -27,8 +27,8 @@ internal sealed class HealthyWait(Call call)
     public TimeSpan MinHealthyTime { get; init; }
 
     /// <summary>
-    /// Names of newly created components. The CLI itself checks that these components stay healthy for a while, because the
-    /// cluster makes this check only for updates.
+    /// Names of newly created components. The cluster checks that a component stays healthy only after an update, so for new ones
+    /// the CLI does it.
     /// </summary>
     public IReadOnlySet<string> New { get; init; } = new HashSet<string>();
 
@@ -159,9 +159,8 @@ internal sealed class HealthyWait(Call call)
     }
 
     /// <summary>
-    /// Restarts the default timeout each time an instance becomes ready, because a rolling update of many instances is slow. The
-    /// default timeout is also extended while a 'release' hook (such as a database migration) runs, because the hook has its own
-    /// timeout. A timeout that the user specified is never extended.
+    /// Restarts the default timeout whenever an instance becomes ready, because rolling updates are slow. Also extends it while a
+    /// 'release' hook runs, because the hook has its own timeout. A timeout set by the user is never extended.
     /// </summary>
     private void ExtendDeadline(List<Instance> missing)
     {

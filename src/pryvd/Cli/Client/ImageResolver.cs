@@ -5,9 +5,8 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Resolves the image names in component files to exact images, so that all nodes run the same image. Each image is either built,
-/// taken from the local container engine, or taken from the engine of the node that the CLI is connected to. That node pulls the
-/// image if necessary.
+/// Pins the image names in component files to exact images, so that all nodes run the same one. An image is built, or taken from
+/// the local container engine, or taken from the connected node, which pulls it if necessary.
 /// </summary>
 internal sealed class ImageResolver(Call call)
 {
@@ -29,7 +28,7 @@ internal sealed class ImageResolver(Call call)
     /// <summary>The folder of the compose file that describes the builds.</summary>
     public string BuildFolder { get; init; } = "";
 
-    /// <summary>Whether the local engine may differ from the engine of the connected node.</summary>
+    /// <summary>Whether this machine may use a different container engine than the node that the CLI is connected to.</summary>
     private bool HasOwnEngine =>
         call.Daemon.Host is not null || _engineVariables.Any(name => !string.IsNullOrEmpty(call.Terminal.Environment(name)));
 
@@ -130,8 +129,7 @@ internal sealed class ImageResolver(Call call)
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // A node that runs release 0.4 does not implement this call and cannot receive images. Until 0.6: this case is needed
-            // only for such nodes.
+            // Until 0.6: a node running 0.4 does not implement this call and cannot receive images.
             return null;
         }
     }

@@ -10,7 +10,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>
 /// Prints the output of one instance, or of all instances of a component with the instance's name before each line.
 /// </summary>
-/// <param name="request">Names an instance or a component.</param>
+/// <param name="request">The request, which names an instance or a component.</param>
 /// <param name="hasTimes">Whether each line begins with its timestamp.</param>
 /// <param name="maxAge">Skips lines older than this; null for no limit.</param>
 internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool hasTimes, TimeSpan? maxAge)
@@ -18,13 +18,10 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     /// <summary>The stream name of the lines that pryvd itself inserts into the output.</summary>
     public const string OwnStream = "pryvd";
 
-    /// <summary>
-    /// The name of the one service (part) of the component whose output is printed. Empty to print the output of all its
-    /// services.
-    /// </summary>
+    /// <summary>The service whose output to print. Empty for all services of the component.</summary>
     public string Part { get; init; } = "";
 
-    /// <summary>Skips lines after this time.</summary>
+    /// <summary>Log lines after this time are skipped.</summary>
     public long UntilMs { get; init; } = long.MaxValue;
 
     private readonly long _sinceMs = maxAge is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
@@ -73,14 +70,13 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
-            // The instance was not found. Ignore the error here, because reading the instance's output will report it.
+            // The instance was not found. The attempt to read its output reports this error later.
             return [];
         }
     }
 
     /// <summary>
-    /// Returns the names of an instance's logs. An instance with several services (parts) has one log per service. Any other
-    /// instance has one log, named after the instance.
+    /// Returns the names of an instance's logs: one per service if it has several, otherwise just the instance's name.
     /// </summary>
     private IReadOnlyList<string> SourcesOf(Instance instance) =>
         instance.Parts.Count == 0 && Part.Length == 0

@@ -12,7 +12,6 @@ internal static class JobStart
 
     /// <param name="reply">The reply to the request that started the job. Its version field contains the job id.</param>
     /// <param name="detach">Whether to return immediately.</param>
-    /// <param name="description">Describes what the job does.</param>
     /// <param name="until">The job step at which the CLI stops showing progress, or null to wait until the job ends.</param>
     public static async Task<int> FollowAsync(Call call, WriteReply reply, bool detach, string description, string? until = null)
     {

@@ -49,9 +49,8 @@ internal static class LastOutput
             return;
         }
 
-        // Show the logs that the failure message names. Hooks and temporary replacement processes have their own logs, for
-        // example. Include the output from before the last restart, because a rollback may already have replaced the failed
-        // process with the old version.
+        // Show the logs of the processes that the failure message names; a hook, for example, has its own log. Include the output
+        // from before the last restart, because a rollback may already have replaced the failed process.
         var names = NamesIn(failure).ToList();
         var logs = names.Where(name => name.StartsWith($"{instance.Id}/", StringComparison.Ordinal)).Distinct().ToList();
         var parts = instance.Parts.Where(names.Contains).Select(part => $"{instance.Id}/{part}").ToList();
@@ -86,8 +85,8 @@ internal static class LastOutput
     }
 
     /// <summary>
-    /// Returns the names of the logs to show. If the instance has several services (parts), the logs of the unhealthy services
-    /// are preferred. These services are the ones that the instance's status text names.
+    /// Returns the names of the logs to show. If the instance has several services, prefers the unhealthy ones, which its status
+    /// text names.
     /// </summary>
     private static IEnumerable<string> Sources(Instance instance)
     {

@@ -13,7 +13,7 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal static partial class LocalBundle
 {
-    /// <summary>Maximum size of a folder that is uploaded when a compose project is imported.</summary>
+    /// <summary>Maximum size of a folder that a compose import uploads.</summary>
     private const long MaxImportedBytes = 2L << 30;
 
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;

@@ -165,13 +165,15 @@ internal sealed class LostInstances(Call call)
     /// </summary>
     private static bool IsLost(Instance instance) => instance is { State: Lost, Role: not "follower" };
 
-    /// <summary>Whether the instance's node was removed, and another node may have data newer than the last backup.</summary>
+    /// <summary>
+    /// Whether the instance's node was removed, and another node may have data that is newer than the last backup.
+    /// </summary>
     public static bool HasNewerData(Instance instance) =>
         instance.HasNewerData ? instance.NewerData : LegacyPhrases.SaysNewerData(instance.Detail);
 
     /// <summary>
-    /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned about such
-    /// data, because a standby copy that contains it is deleted soon after the restore.
+    /// If the instance has data that is newer than its last backup, describes that data; otherwise returns null. The user must be
+    /// warned, because a standby copy with that data is deleted soon after the restore.
     /// </summary>
     private static string? DescribeNewerData(Call call, Instance instance)
     {

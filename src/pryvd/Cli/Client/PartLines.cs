@@ -5,8 +5,8 @@ using Pryvd.Cli.Formatting;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Prints one row for each service (part) of a component's instances, like 'docker compose ps'. For an unhealthy service, its
-/// last line of output is printed too.
+/// Prints one row for each service of a component's instances, like 'docker compose ps'. An unhealthy service also gets its last
+/// line of output.
 /// </summary>
 internal static class PartLines
 {

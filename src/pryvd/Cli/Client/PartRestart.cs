@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Restarts one service (part) of an instance while the instance's other services keep running.</summary>
-/// <param name="name">The name of the service (part) to restart, such as wiki/0/db or wiki/db.</param>
+/// <summary>Restarts one service of an instance while its other services keep running.</summary>
+/// <param name="name">The service to restart, such as wiki/0/db or wiki/db.</param>
 internal sealed class PartRestart(Call call, string name)
 {
     /// <exception cref="CliException">The restarted service does not become healthy in time.</exception>

@@ -25,8 +25,8 @@ internal sealed class PointInTime(Call call)
         + "Save each of them first with 'pryvd backup create --user NAME'.";
 
     /// <summary>
-    /// The kinds of data copies whose content never changes. Standby copies are excluded, because they are refreshed periodically
-    /// and could change before the restore starts.
+    /// The kinds of data copy that never change. Standby copies are not among them: a periodic sync could change one before the
+    /// restore starts.
     /// </summary>
     private static readonly string[] FixedRoles =
     [

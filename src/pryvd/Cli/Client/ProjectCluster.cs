@@ -111,7 +111,10 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         }
     }
 
-    /// <summary>Whether an instance or a part waits for the project's data. Release 0.4 sends only the text.</summary>
+    /// <summary>
+    /// Whether the status says that an instance, or one of its programs, is waiting for the compose project's data. Nodes of
+    /// release 0.4 send no reason code, so their status text is checked instead.
+    /// </summary>
     private static bool AwaitsData(string note, string detail) =>
         note.Length > 0
             ? note == StatusReason.AwaitingTakeOver.Word()

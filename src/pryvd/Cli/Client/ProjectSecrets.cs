@@ -100,10 +100,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
         return unused.ConvertAll(key => $"- secret {key} of {Component}");
     }
 
-    /// <summary>
-    /// Removes the warnings about unset variables from the change preview, if those variables are secrets that are about to be
-    /// uploaded.
-    /// </summary>
+    /// <summary>Removes "variable not set" warnings from the preview for secrets that are about to be uploaded.</summary>
     public PlanComponentsReply RemoveResolvedWaits(PlanComponentsReply plan)
     {
         foreach (

@@ -78,8 +78,8 @@ internal sealed class ProjectTakeOver : IDisposable
 
     /// <param name="engine">The container engine that runs the project.</param>
     /// <param name="component">The component that replaces the project.</param>
-    /// <param name="files">The component file, or null if the component may already have been applied.</param>
-    /// <param name="copy">Passed on to <see cref="TakeOver"/>.</param>
+    /// <param name="files">The component file, or null if an earlier attempt may already have applied it.</param>
+    /// <param name="copy">The function that copies the project's data; see <see cref="TakeOver"/>.</param>
     public TakeOver CreateTakeOver(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) =>
         new(
             Folder,

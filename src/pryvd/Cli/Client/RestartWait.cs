@@ -7,7 +7,6 @@ using Pryvd.Model;
 namespace Pryvd.Cli.Client;
 
 /// <summary>Shows the progress of a rolling restart until all instances have restarted and are healthy.</summary>
-/// <param name="name">The component's name.</param>
 internal sealed class RestartWait(Call call, string name)
 {
     /// <summary>

@@ -17,8 +17,8 @@ internal sealed class StuckInstances(TimeProvider clock)
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// A shorter time after which a failing instance counts as stuck, used for failures that a slow dependency cannot cause. It
-    /// is only long enough for the status of the instance's previous process to be replaced.
+    /// A shorter wait before a failing instance counts as stuck. It applies to failures that cannot be caused by a slow
+    /// dependency. It is just long enough for the status to stop describing the previous process.
     /// </summary>
     private static readonly TimeSpan ShortGracePeriod = TimeSpan.FromSeconds(3);
 

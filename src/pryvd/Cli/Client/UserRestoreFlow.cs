@@ -15,7 +15,6 @@ internal sealed class UserRestoreFlow(Call call, string user, StoredBackup copy)
     /// <param name="yes">Skips the confirmation.</param>
     /// <param name="cause">The reason recorded in the job.</param>
     /// <param name="detach">Whether to return without waiting.</param>
-    /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool yes, string cause, bool detach)
     {
         if (await HomeAsync() is { } home)

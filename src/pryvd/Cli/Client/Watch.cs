@@ -10,7 +10,7 @@ namespace Pryvd.Cli.Client;
 /// on a permanent failure or on Ctrl-C. It also ends when the daemon has been unreachable for the time given in PRYVD_TIMEOUT.
 /// </summary>
 /// <param name="isQuiet">
-/// Suppresses the notes about disconnects. Set this if another watch in the same command already prints them.
+/// Suppresses the messages about disconnects. Set it if the command already prints them for another stream.
 /// </param>
 internal sealed class Watch(Call call, bool isQuiet = false)
 {

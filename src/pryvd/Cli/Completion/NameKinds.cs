@@ -24,7 +24,7 @@ internal static class NameKinds
     public const string None = "none";
 
     /// <param name="verb">The full name of the command, such as "context use".</param>
-    /// <param name="symbol">The option, or empty for an argument.</param>
+    /// <param name="symbol">The name of the command-line option, or empty for a positional argument.</param>
     /// <param name="placeholder">The value's placeholder in the help.</param>
     public static string Classify(string verb, string symbol, string? placeholder) =>
         (placeholder, verb, symbol) switch

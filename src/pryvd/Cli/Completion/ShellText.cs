@@ -13,7 +13,7 @@ internal static class ShellText
     /// <param name="head">The first lines of the script.</param>
     /// <param name="offers">Formats the shell code that stores a command's subcommands and options in variables.</param>
     /// <param name="list">Formats a list of words for the shell.</param>
-    /// <param name="walk">The shell-specific completion function.</param>
+    /// <param name="walk">The source code of the completion function for this shell.</param>
     public static string Script(
         string head,
         CompletionModel model,

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Contexts;
 /// Connects over ssh to a node of a saved cluster connection (context). Prefers a node that has a quorum, and saves the node list
 /// that the node returns.
 /// </summary>
-/// <param name="saved">The address that the user gave when saving this cluster connection (context).</param>
+/// <param name="saved">The address that the user saved for this cluster.</param>
 /// <param name="timeout">Timeout for the whole command, or null to wait as long as ssh does.</param>
 internal sealed class ContextConnector(
     Terminal terminal,
@@ -33,8 +33,7 @@ internal sealed class ContextConnector(
     }
 
     /// <summary>
-    /// Connects to the address that the user gave when saving this cluster connection. Used by commands that affect that specific
-    /// machine.
+    /// Connects to the exact address that the user saved for this cluster. For commands that affect that specific machine.
     /// </summary>
     public Connection ConnectToSaved() => Open(saved, connectTimeout: null);
 

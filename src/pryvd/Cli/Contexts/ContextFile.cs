@@ -18,7 +18,7 @@ internal sealed class ContextFile
     private ContextFile(string? path, string current, SortedDictionary<string, string> addresses) =>
         (_path, Current, Addresses) = (path, current, addresses);
 
-    /// <summary>The name of the currently selected cluster connection (context).</summary>
+    /// <summary>The name of the saved cluster connection that is currently selected.</summary>
     public string Current { get; set; }
 
     /// <summary>The address of each saved cluster connection (context) by name, excluding <see cref="Default"/>.</summary>
@@ -33,7 +33,7 @@ internal sealed class ContextFile
     /// <exception cref="CliException">The user has no home folder.</exception>
     public string Folder => Path.GetDirectoryName(RequirePath())!;
 
-    /// <summary>Reads the file. Returns an empty set of contexts if it does not exist.</summary>
+    /// <summary>Reads the file of saved cluster connections. Returns an empty set if it does not exist.</summary>
     public static ContextFile Read(Terminal terminal)
     {
         var path = PathOf(terminal);

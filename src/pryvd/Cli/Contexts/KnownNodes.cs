@@ -28,7 +28,7 @@ internal sealed record KnownNodes(
     public IEnumerable<string> Names => Logins.Keys.Union(Hosts.Keys).Order(StringComparer.Ordinal);
 
     /// <summary>Returns the addresses to try, in order.</summary>
-    /// <param name="saved">The address that the user gave when saving this cluster connection (context).</param>
+    /// <param name="saved">The address that the user saved for this cluster.</param>
     public IReadOnlyList<ContextAddress> Candidates(ContextAddress saved)
     {
         var unvisited = Hosts.Where(node => !Logins.ContainsKey(node.Key)).ToList();
@@ -44,7 +44,7 @@ internal sealed record KnownNodes(
     }
 
     /// <summary>Returns the addresses at which one node may be reached, in order.</summary>
-    /// <param name="saved">The address that the user gave when saving this cluster connection (context).</param>
+    /// <param name="saved">The address that the user saved for this cluster.</param>
     public IReadOnlyList<ContextAddress> CandidatesFor(ContextAddress saved, string node)
     {
         string?[] guesses = [HostLike(saved, node), Hosts.GetValueOrDefault(node)];
@@ -73,8 +73,8 @@ internal sealed record KnownNodes(
             select KeyValuePair.Create(member.Name, peer.Host)
         );
 
-        // Drop the ssh addresses of nodes that were removed from the cluster. Skip this if the cluster has observers (nodes
-        // outside the Raft group), because the status reply omits them and they would look like removed nodes.
+        // Forget the ssh addresses of removed nodes. Skip this if the cluster has observer nodes: the status reply does not list
+        // them, so they would look removed.
         var removed = learned.Logins.Keys.Where(name => status.Observers == 0 && !hosts.ContainsKey(name));
         return learned with { Last = address.ToString(), Logins = learned.Logins.RemoveRange(removed), Hosts = hosts };
     }

@@ -34,8 +34,8 @@ internal static class ComponentFormatter
         };
 
     /// <summary>
-    /// Returns the component's condition as one word. An enabled component is "running" only if at least one instance is healthy
-    /// and no instance needs an operator. Otherwise the word is the state of an instance that has a problem, such as crash_loop.
+    /// Returns the component's condition as one word. An enabled component is "running" if at least one instance is healthy and
+    /// none needs an operator. Otherwise the word is the state of a troubled instance, such as crash_loop.
     /// </summary>
     public static string Condition(Component component) =>
         State(component) is var state && state == Running && component.Instances.Count > 0
@@ -93,7 +93,9 @@ internal static class ComponentFormatter
         return $"{reported.Sum(item => item.Count)}, last {DurationText.Format(TimeSpan.FromMilliseconds(ageMs))} ago";
     }
 
-    /// <summary>Describes the retained version and data of a deleted component, which still use disk space.</summary>
+    /// <summary>
+    /// Describes what is still kept of a deleted component, and uses disk space: its last version and its data.
+    /// </summary>
     public static string Deleted(Output output, DeletedComponent deleted)
     {
         var data = deleted.Nodes.Count == 0 ? "" : $" and its data on {string.Join(", ", deleted.Nodes)}";

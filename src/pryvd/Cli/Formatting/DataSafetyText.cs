@@ -33,8 +33,8 @@ internal static class DataSafetyText
         ];
         var summary = string.Join(", ", parts.OfType<string>());
 
-        // The text is empty if some instances have only a standby copy and the others have only a backup. Use a general text in
-        // that case.
+        // The summary is empty if some instances have only a standby copy and the rest only a backup. Fall back to a general
+        // text.
         return summary.Length > 0 ? summary : $"{safety.Copy} {AgeOf(safety.CopyMs)}";
 
         string AgeOf(long timeMs) => Age.Format(now.ToUnixTimeMilliseconds() - timeMs);

@@ -3,7 +3,6 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Formatting;
 
-/// <summary>Formats jobs as text and JSON.</summary>
 internal static class JobFormatter
 {
     public static bool IsOpen(Job job) => job.State is "running" or "waiting" or "halted" or "cancelling";

@@ -86,8 +86,8 @@ internal sealed class TextTable(params string[] headings)
             return (columns, WideGap);
         }
 
-        // Count the leading columns that always stay in the row, even on a narrow terminal. These are the name column and, if
-        // there is one, the column without a heading before it.
+        // Count the leading columns that are always printed, even on a narrow terminal: the name column, and the untitled column
+        // before it if there is one.
         var names = headings[0].Length == 0 ? 2 : 1;
         columns.RemoveAll(column => column >= names && _rows.All(row => row[column].Length == 0));
         while (columns.Count > names && Width(columns, NarrowGap) > width)

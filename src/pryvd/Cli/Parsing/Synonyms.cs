@@ -7,8 +7,8 @@ namespace Pryvd.Cli.Parsing;
 internal static class Synonyms
 {
     /// <summary>
-    /// Command aliases. Each entry maps the words that the user types to the equivalent pryvd command. An entry can name a second
-    /// pryvd command, which is used instead if an argument follows the typed words.
+    /// Command aliases. For example, 'ls' means 'component list'. The third value is used instead if an argument follows: 'ls
+    /// NAME' means 'component show NAME'.
     /// </summary>
     private static readonly (string Typed, string Meant, string? WithArgument)[] Translations =
     [
@@ -223,8 +223,7 @@ internal static class Synonyms
     }
 
     /// <summary>
-    /// Finds the kubectl-style option that requests YAML output. Returns the option's index in the command line and the number of
-    /// words that it occupies.
+    /// Finds a kubectl-style option that requests YAML output. Returns its index in the command line and its length in words.
     /// </summary>
     private static (int At, int Length)? YamlFlag(List<string> words)
     {

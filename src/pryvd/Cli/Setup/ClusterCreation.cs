@@ -56,7 +56,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     }
 
     /// <summary>
-    /// Returns the machine that created or will create the cluster. Reports machines that belong to other clusters.
+    /// Returns the machine that created, or will create, the cluster. Reports any machine that is in another cluster.
     /// </summary>
     private NewNode? CheckMembership(ContextFile contexts)
     {

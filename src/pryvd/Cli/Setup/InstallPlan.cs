@@ -4,7 +4,7 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Cli.Setup;
 
 /// <summary>Lists the software that is missing on one machine, and installs it.</summary>
-/// <param name="Packages">Packages from the machine's own repositories.</param>
+/// <param name="Packages">The packages to install from the machine's own package repositories.</param>
 /// <param name="Pryvd">The pryvd package file to install, or null if pryvd is already installed.</param>
 /// <param name="UsesPodman">Whether podman is the container engine. If so, its socket must be enabled.</param>
 internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> Packages, PackageFile? Pryvd, bool UsesPodman)

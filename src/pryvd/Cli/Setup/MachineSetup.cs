@@ -174,7 +174,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         }
     }
 
-    /// <summary>Adds the ssh addresses of the new machines to the known nodes of a saved cluster connection (context).</summary>
+    /// <summary>Adds the new machines' ssh addresses to the nodes saved for this cluster.</summary>
     public KnownNodes AddLogins(KnownNodes known) =>
         known with
         {

@@ -3,7 +3,9 @@ using Pryvd.Specs.Units;
 
 namespace Pryvd.Cli.Setup;
 
-/// <summary>Tests whether machines can reach each other on the peer port, before anything is installed on them.</summary>
+/// <summary>
+/// Tests whether machines can reach each other on the port that nodes use, before anything is installed on them.
+/// </summary>
 internal static class PeerPortCheck
 {
     /// <summary>

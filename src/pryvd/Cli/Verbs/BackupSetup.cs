@@ -260,7 +260,7 @@ internal static class BackupSetup
 
         var repository = await BackupLocationOptions.OpenAsync(call, to, environment);
 
-        // A new backup folder on a node can only be set up by running the command on that node.
+        // If the new backup folder is on another node, the user must run this command on that node.
         return
             repository.Environment[Repository.LocationVariable].StartsWith("sftp:", StringComparison.Ordinal)
             && BackupLocations.NodeOf(to) is { } node

@@ -10,7 +10,9 @@ internal static class ComponentHistory
 {
     private const int MaxFields = 3;
 
-    /// <summary>The outcome code for a version that is still current or was replaced before it became healthy.</summary>
+    /// <summary>
+    /// The outcome of a version that has not become healthy or failed: it is still current, or was replaced first.
+    /// </summary>
     private const string Open = "open";
 
     public static Verb Create(GlobalOptions globals)

@@ -40,8 +40,8 @@ internal static class ComponentScale
         {
             _ = TryRead(call.Value(target), out var scaled, out var count);
 
-            // The user can scale a whole component or one of its services (parts). An instance id is not a valid target, but is
-            // sent anyway so that the daemon rejects it with a hint.
+            // The target may be a whole component or one of its services. An instance id is invalid, but is sent anyway so that
+            // the daemon rejects it with a helpful message.
             var isPart = scaled.Contains('/', StringComparison.Ordinal) && !InstanceId.TryParse(scaled, out _);
             var name = isPart ? scaled.Split('/')[0] : scaled;
             if (!isPart && SpecOf(await ComponentChange.Get(call, name)) is { } spec && EmptyDataWarning(spec, count) is { } what)

@@ -91,9 +91,8 @@ internal static class ComponentTrigger
         {
             var instances = now.Values.SelectMany(component => component.Instances).ToList();
 
-            // Detect that the triggered execution has begun by a change in the instance's last start time. The new time is not
-            // necessarily later, because the cluster clock may have been set back. The execution may never begin if the component
-            // was stopped.
+            // The triggered run has begun once the instance's last start time changes. The new time may be earlier, because the
+            // cluster clock can be set back. If the component was stopped, the run may never begin.
             foreach (
                 var instance in instances.Where(instance =>
                     pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last
@@ -108,9 +107,8 @@ internal static class ComponentTrigger
                 );
             }
 
-            // Look only for instances that could block this command forever. An instance that has exited cannot, because it is
-            // retried only a limited number of times. An instance that fails to start can, because it is retried until an
-            // operator fixes the cause.
+            // Look only for instances that could block this command forever. An instance that exits is retried a limited number
+            // of times, so skip it. An instance that cannot start is retried until an operator fixes the cause.
             var remaining = instances.FindAll(instance => pending.ContainsKey(instance.Id));
             stuck.Update(remaining.FindAll(instance => !ComponentFormatter.HasExited(instance)));
             if (pending.Count == 0)

@@ -77,8 +77,8 @@ internal static class DataRestore
             );
         }
 
-        // A restore job can only use a folder that contains the metadata file identifying it as an instance's data. If that file
-        // is missing, make the folder the instance's data folder directly, without a job.
+        // A restore job needs the metadata file that identifies a folder as an instance's data. If that file is missing, skip the
+        // job and use the folder directly as the instance's data folder.
         if (!copy.HasMarker && copy.Tree.Length == 0)
         {
             var adoption = new DecideDataRequest

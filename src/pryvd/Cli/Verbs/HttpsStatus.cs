@@ -61,7 +61,9 @@ internal static class HttpsStatus
         }
     }
 
-    /// <summary>Returns the host names from the last certificate check, plus those of routes that were added since.</summary>
+    /// <summary>
+    /// Returns the host names from the last certificate check, plus the host names of any routes added since then.
+    /// </summary>
     private static async Task<List<CertificateStatus>> NamesAsync(Call call)
     {
         var routes = await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options));

@@ -18,8 +18,8 @@ internal static class RouteList
             var table = new TextTable("HOST", "INSTANCE", "ADDRESS", "NODE");
             foreach (var route in reply.Routes)
             {
-                // Omit the row for the host name itself if all its routes are for specific paths, because that row would have no
-                // targets.
+                // If the host name has only routes for specific paths, print no row for the bare host name, because that row
+                // would have no targets.
                 IEnumerable<RoutePath> hostOnly =
                     route.Targets.Count > 0 || route.Paths.Count == 0 ? [new RoutePath { Targets = { route.Targets } }] : [];
                 foreach (var path in hostOnly.Concat(route.Paths))

@@ -7,7 +7,8 @@ using Pryvd.Operations.Work;
 namespace Pryvd.Cli.Verbs;
 
 /// <summary>
-/// The command for the helper process that a node starts after the migration of a compose project to pryvd was interrupted.
+/// The command that finishes or undoes an interrupted migration of a compose project to pryvd. A node runs it in a helper
+/// process.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class TakeOverEndVerb

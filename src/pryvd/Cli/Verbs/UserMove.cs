@@ -9,8 +9,8 @@ namespace Pryvd.Cli.Verbs;
 internal static class UserMove
 {
     /// <summary>
-    /// The step of a user move job at which the user's data is already on the new instance. The CLI stops waiting at this step,
-    /// because the rest of the job only deletes the data from the old instance.
+    /// The name of the job step at which a moved user's data is on the new instance. The CLI stops waiting here, because the rest
+    /// of the job only deletes the old data.
     /// </summary>
     private const string MovedStep = "keep";
 

@@ -73,8 +73,8 @@ internal sealed class CommandProcesses
     }
 
     /// <summary>
-    /// Returns the topmost processes of the command. Orphans that the container's main process has already inherited are omitted,
-    /// so they keep running.
+    /// Returns the command's top-level processes. Orphans that the container's main process has adopted are left out, so they
+    /// keep running.
     /// </summary>
     private static List<int> RootsOf(Func<string, bool> isOurs)
     {

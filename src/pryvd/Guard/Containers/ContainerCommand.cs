@@ -65,8 +65,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }
         catch (EngineUnresponsiveException)
         {
-            // The wait ended without a result. If the command's processes exist, the command itself timed out. If they do not,
-            // the container engine was too slow to start it.
+            // No result arrived in time. If the command has processes, the command timed out. If not, the container engine was
+            // too slow to start it.
             if ((_connection.IsAborted || RemainingMs == 0) && Kill())
             {
                 _pendingExecId = "";
@@ -137,8 +137,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
                 return true;
             }
 
-            // If no process was found by its environment, use the pid that the container engine reports. The guard process may
-            // lack permission to read the environment of other users' processes.
+            // The command's processes are normally found by an environment variable, but the guard process may not be allowed to
+            // read the environment of other users' processes. Fall back to the pid that the container engine reports.
             if (!Kill() && exec.GetProperty("Pid").GetInt32() is > 0 and var pid)
             {
                 _ = Sys.Kill(pid, PosixSignals.Kill);

@@ -4,9 +4,9 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>Copies the output of a container from its engine to the log of its instance.</summary>
-/// <param name="destination">The instance's log.</param>
-/// <param name="position">How far the output has been copied.</param>
-/// <param name="output">Writes the log.</param>
+/// <param name="destination">The instance's log, to which the container's output is copied.</param>
+/// <param name="position">How far the container's output has already been copied.</param>
+/// <param name="output">Writes lines to the instance's log.</param>
 internal sealed class ContainerLog(Container container, LogDestination destination, LogPosition position, OutputPump output)
 {
     private const int TimeoutMs = 20_000;

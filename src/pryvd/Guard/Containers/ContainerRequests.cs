@@ -26,7 +26,7 @@ internal static class ContainerRequests
     /// <param name="guard">The id of the guard process that owns the container.</param>
     /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
     /// <param name="network">The network that the instance's containers share, or null.</param>
-    /// <param name="name">The name of that network.</param>
+    /// <param name="name">The name of the network that the instance's containers share.</param>
     /// <param name="container">The name of the container.</param>
     public static byte[] Json(
         GuardContainerOrder request,
@@ -87,7 +87,7 @@ internal static class ContainerRequests
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
-    /// <summary>Returns the value of the <see cref="Instance"/> label.</summary>
+    /// <summary>Returns the instance id to store in the container's <see cref="Instance"/> label.</summary>
     public static string InstanceOf(GuardContainerOrder request) =>
         $"{InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal) with { Part = request.Order.Part }}";
 
@@ -105,9 +105,9 @@ internal static class ContainerRequests
         );
 
     /// <summary>
-    /// Returns the size limit for each of the two log files that the container engine keeps for a container. Together they are as
-    /// large as the instance's own log, because the engine may lose lines whenever it rotates a file. A minimum size leaves room
-    /// for short bursts of output.
+    /// Returns the size limit for each of the two log files that the container engine keeps per container. The engine may lose
+    /// lines when it rotates a file, so the files are large: together as large as the instance's own log. A minimum size leaves
+    /// room for bursts of output.
     /// </summary>
     private static long LogBytes(GuardOrder request) =>
         Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
@@ -133,9 +133,8 @@ internal static class ContainerRequests
                     }),
                 ]),
 
-            // Use the older Binds syntax, because only that syntax supports SELinux labels. The option Z makes a folder private
-            // to one container. An instance with several containers uses the option z instead, because its containers may share a
-            // folder.
+            // Use the older Binds syntax, the only one that supports SELinux labels. Option Z makes a folder private to one
+            // container. Use z if the instance has several containers, which may share a folder.
             ["Binds"] = hasSeLinux
                 ? StringArray(
                     request.Mounts.Select(mount =>

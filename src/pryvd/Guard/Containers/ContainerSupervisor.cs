@@ -25,7 +25,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
 
     /// <summary>Creates, starts and monitors the container.</summary>
     /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
-    /// <param name="previous">Earlier supervisors of the same instance, which may still be removing their containers.</param>
+    /// <param name="previous">The supervisors of this instance's earlier containers, which may still be removing them.</param>
     public void Start(GuardContainerOrder request, string marker, IReadOnlyList<ContainerSupervisor> previous) =>
         StartThread(() =>
         {
@@ -40,10 +40,10 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
             }
         });
 
-    /// <summary>Starts monitoring a container that a previous guard process started.</summary>
+    /// <summary>Starts monitoring a container that was started before the guard process restarted.</summary>
     public void Adopt(int pid) => StartThread(() => Watch(pid));
 
-    /// <summary>Removes a container left over from a previous guard process or from before a reboot.</summary>
+    /// <summary>Removes a container left over from before a reboot or a restart of the guard process.</summary>
     public void Discard() =>
         StartThread(() =>
         {

@@ -75,7 +75,7 @@ internal sealed class Engine(string path)
     /// response.</param>
     /// <param name="login">Registry credentials in the engine's format, or empty.</param>
     /// <returns>The response, whose body can be streamed.</returns>
-    /// <exception cref="EngineException">There is no engine.</exception>
+    /// <exception cref="EngineException">No container engine is available.</exception>
     /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
     public EngineResponse Send(
         string method,

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// The progress output of an engine, one JSON object per line. Failures are reported in this stream too, because the HTTP status
-/// has already been sent.
+/// Reads the progress output of Docker or Podman, one JSON object per line. Errors arrive in this output too, because the HTTP
+/// status has already been sent.
 /// </summary>
 internal static class EngineProgress
 {

@@ -191,9 +191,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     }
 
     /// <summary>
-    /// Whether the network belongs to the compose project that this component replaced, and contains no unrelated containers.
-    /// Such a network is reused, because a second network cannot have the same subnet. It must not be deleted, because the
-    /// compose project needs it if the migration to pryvd is rolled back.
+    /// Whether this network was created by the Docker Compose project that the component replaced, and has no unrelated
+    /// containers. Such a network is reused, because two networks cannot have the same subnet. It must not be deleted, because
+    /// the project needs it again if the migration to pryvd is undone.
     /// </summary>
     private bool IsFromComposeProject(string project, JsonElement network, string range)
     {

@@ -34,7 +34,7 @@ internal sealed class LogFrames(bool isTerminal = false)
 
     /// <summary>Processes the bytes that were read into <see cref="FreeBuffer"/>.</summary>
     /// <param name="length">Number of bytes read.</param>
-    /// <param name="take">Called for each complete entry.</param>
+    /// <param name="take">Called for each complete log entry.</param>
     /// <exception cref="EngineException">The data is not valid container output.</exception>
     public void Take(int length, EntryHandler take)
     {
@@ -47,7 +47,7 @@ internal sealed class LogFrames(bool isTerminal = false)
     /// <summary>
     /// Flushes the last output of a terminal at the end of the stream. That output may lack a newline, for example a prompt.
     /// </summary>
-    /// <param name="take">Called for the remaining output if its timestamp is complete.</param>
+    /// <param name="take">Receives the remaining output, unless it ends in the middle of its timestamp.</param>
     public void End(EntryHandler take)
     {
         if (isTerminal && _bytes.AsSpan(0, _length).Contains((byte)' '))

@@ -4,9 +4,9 @@ using System.Text;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Records how much of a container's output has been copied to the instance's log. The position is the timestamp of the last
-/// copied log entry, plus the number of copied entries with that timestamp. Docker's timestamps have nanosecond precision, and
-/// podman's have whole seconds. The position is saved in a file, so that copying can resume after the guard process restarts.
+/// Records how much of a container's output was copied to the instance's log. The position is the last copied timestamp and the
+/// number of entries copied with that timestamp. (Docker's timestamps have nanoseconds, podman's only seconds.) It is saved in a
+/// file, so that copying can resume after a restart.
 /// </summary>
 internal sealed class LogPosition(string path, TimeProvider clock)
 {

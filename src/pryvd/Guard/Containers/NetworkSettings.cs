@@ -17,10 +17,7 @@ internal static class NetworkSettings
 
     /// <param name="body">The create request.</param>
     /// <param name="network">The instance's network, or null for the host network.</param>
-    /// <param name="name">
-    /// The name of the instance's network. The instance's containers are named after it: the network name, a hyphen and the name
-    /// of the service (part).
-    /// </param>
+    /// <param name="name">The name of the instance's network. Its containers are named NETWORK-SERVICE.</param>
     public static void Add(JsonObject body, GuardContainerOrder request, InstanceNetwork? network, string name)
     {
         var host = (JsonObject)body["HostConfig"]!;
@@ -39,8 +36,8 @@ internal static class NetworkSettings
     }
 
     /// <summary>
-    /// Removes generated hosts entries that the component's own settings override, as compose does. This is needed because the
-    /// first entry in a container's hosts file wins.
+    /// Removes generated hosts entries for names that the component defines itself. The first entry in a hosts file wins, but as
+    /// in compose the component's entry must take precedence.
     /// </summary>
     /// <param name="body">
     /// The request that creates the container, including the generated hosts entries for the instance's containers.

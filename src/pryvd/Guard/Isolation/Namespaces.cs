@@ -95,8 +95,8 @@ internal static class Namespaces
     private static string PathOf(int pid, string kind) => string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/ns/{kind}");
 
     /// <summary>
-    /// Whether the namespace file refers to the original namespace of this process. The comparison uses /proc/self, which
-    /// describes the main thread, and the main thread never changes its namespaces.
+    /// Whether the file refers to the namespace in which this process started. It is compared with /proc/self, which describes
+    /// the main thread; that thread never switches namespaces.
     /// </summary>
     private static bool IsOwn(int file, string kind) =>
         new FileInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{file}")).LinkTarget

@@ -115,8 +115,7 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         freeze.IsOver = true;
         if (!wasFrozen)
         {
-            // Pausing the instance failed, so the client will not send a request to resume it. The id 0 means that no such
-            // request needs a reply.
+            // The pause failed, so the client will not ask to resume. Id 0 means that no resume request needs a reply.
             freeze.ThawRequestId ??= 0;
             Answer(
                 freeze.Caller,

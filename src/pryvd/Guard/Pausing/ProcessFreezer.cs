@@ -97,7 +97,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
         }
     }
 
-    /// <returns>Whether all processes of the instance are stopped.</returns>
+    /// <returns>Whether all processes of the instance are now paused.</returns>
     private bool StopAll()
     {
         // A stopped process cannot fork. All processes have therefore been found once every known process is stopped and a new

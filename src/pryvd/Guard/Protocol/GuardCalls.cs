@@ -17,8 +17,8 @@ internal sealed class GuardCalls(
     private const string AnotherStartReason = "another process of the instance was started";
 
     /// <summary>
-    /// Executes a request and returns its reply. Returns null if the reply is sent later, as for running a command, pausing an
-    /// instance or starting a systemd unit.
+    /// Executes a request and returns its reply. Returns null if the reply is sent later. This is the case for requests that run
+    /// a command, pause an instance or start a systemd unit.
     /// </summary>
     public GuardReply? Answer(GuardRequest request, GuardCaller caller)
     {
@@ -199,7 +199,7 @@ internal sealed class GuardCalls(
     private GuardReply Stop(GuardStop stop)
     {
         RequireSignal(stop.Signal);
-        freezer.Abort(stop.Component, stop.Ordinal, "the instance was told to stop");
+        freezer.Abort(stop.Component, stop.Ordinal, "the instance is being stopped");
         runs.Stop(new RunKey(stop.Component, stop.Ordinal, stop.Run, stop.Part), stop.Signal, stop.GraceMs);
         return Done;
     }

@@ -20,8 +20,8 @@ internal static class GuardFrames
     public const int Version = 8;
 
     /// <summary>
-    /// The first protocol version in which the guard process runs short commands and stores the stop settings of each process.
-    /// Until 0.6: older guard processes must be supported. Release 0.1 uses protocol version 1, and release 0.2 uses version 4.
+    /// The first protocol version in which the guard process runs short commands and stores each process's stop settings. Until
+    /// 0.6: older guard processes must be supported. Release 0.1 uses protocol version 1, and release 0.2 uses version 4.
     /// </summary>
     public const int WithCommands = 2;
 
@@ -29,8 +29,8 @@ internal static class GuardFrames
     public const int WithContainers = 3;
 
     /// <summary>
-    /// The first protocol version in which commands for containers are executed through the container engine. An older guard
-    /// process runs these commands with full privileges on the host.
+    /// The first protocol version in which the guard process runs a container's commands inside the container. Older versions run
+    /// them on the host, with full privileges.
     /// </summary>
     public const int WithConfinement = 5;
 
@@ -44,18 +44,18 @@ internal static class GuardFrames
     public const int WithFreezing = 7;
 
     /// <summary>
-    /// The first protocol version that supports sending signals to commands. It also supports a terminal and a user for commands
-    /// in containers.
+    /// The first protocol version that can send signals to commands, and run a command in a container with a terminal or as
+    /// another user.
     /// </summary>
     public const int WithTerminals = 7;
 
     /// <summary>
-    /// The first protocol version that supports custom systemd unit settings. It also supports terminals, fixed addresses and
-    /// network shares for containers.
+    /// The first protocol version that supports custom systemd settings, and containers with terminals, fixed addresses or
+    /// network shares.
     /// </summary>
     public const int WithOwnSettings = 7;
 
-    /// <summary>The first protocol version that can run the clones of a component in isolation.</summary>
+    /// <summary>The first protocol version that can run a cloned component isolated from the network.</summary>
     public const int WithIsolation = 8;
 
     /// <summary>The first protocol version that supports standard input for commands.</summary>

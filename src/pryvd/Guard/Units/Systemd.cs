@@ -20,8 +20,8 @@ internal sealed class Systemd(GuardFolder folder)
     public string NameOf(RunKey key) => _names.Unit(key.Component, key.Ordinal);
 
     /// <summary>
-    /// Starts a systemd unit and waits until its program runs or has exited. Does not wait for a unit with custom settings,
-    /// unless the unit has a lease, which must be enforced from the start.
+    /// Starts a systemd unit and waits until its program runs or has exited. For a unit with custom settings it waits only if the
+    /// unit has a lease, which must be enforced from the start.
     /// </summary>
     /// <returns>The pid of the main process, or 0 if the unit starts asynchronously.</returns>
     /// <exception cref="GuardException">The unit could not be started and has been cleaned up.</exception>
@@ -170,9 +170,9 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // Starts the systemd unit, retrying while an old unit has the same name. An old unit that has exited is unloaded. An old unit
-    // that still runs in this guard process's systemd slice is left over from a start that systemd never confirmed, and is
-    // terminated. Any other old unit does not belong to this guard process, so the start fails.
+    // Starts the systemd unit. If an old unit with the same name has exited, unloads it and retries. If the old unit still runs
+    // in pryvd's own slice, it is left over from an unconfirmed start, so terminates it and retries. Any other old unit is not
+    // ours, and the start fails.
     private void StartReplacingLeftovers(SystemBus bus, string unit, long deadline, Func<BusRejection?> start)
     {
         while (start() is { } rejection)

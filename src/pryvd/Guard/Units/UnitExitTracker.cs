@@ -4,9 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Tracks systemd units whose main process has exited, until systemd reports their exit status. systemd does so only after all
-/// processes of the unit have exited. Only <see cref="UnitWatch"/> calls this class. Its calls about units whose start was never
-/// confirmed may come from other threads.
+/// Tracks systemd units whose main process has exited, until systemd reports the exit status. systemd does that only once all of
+/// a unit's processes are gone. Only <see cref="UnitWatch"/> uses this class. The methods for unconfirmed starts may be called
+/// from other threads.
 /// </summary>
 internal sealed class UnitExitTracker(GuardLog log)
 {
@@ -41,7 +41,7 @@ internal sealed class UnitExitTracker(GuardLog log)
         }
     }
 
-    /// <summary>Starts tracking a unit whose main process has exited.</summary>
+    /// <summary>Starts tracking a systemd unit whose main process has exited.</summary>
     public void Add(Run run, FenceCause killed, long endedBootMs) =>
         _pending[run.Key] = new PendingExit(run, killed, endedBootMs);
 
@@ -60,8 +60,8 @@ internal sealed class UnitExitTracker(GuardLog log)
     /// <summary>Whether a unit recorded by <see cref="MarkInDoubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit)
     {
-        // If the lock is held, another thread is still asking systemd to stop the units whose start was never confirmed. Assume
-        // that this unit may still be running.
+        // If the lock is held, another thread is still stopping the units that systemd may or may not have started. Assume that
+        // this unit is running.
         if (!_inDoubtLock.TryEnter())
         {
             return true;
@@ -80,7 +80,9 @@ internal sealed class UnitExitTracker(GuardLog log)
     /// <summary>
     /// If an earlier start of the unit was never confirmed, terminates the unit so that it can be started again.
     /// </summary>
-    /// <exception cref="GuardException">The unit has not stopped yet, so a new start would be terminated too.</exception>
+    /// <exception cref="GuardException">
+    /// An earlier start of the unit is still being terminated, and a new start would be terminated with it.
+    /// </exception>
     public void RequireNotInDoubt(string unit)
     {
         lock (_inDoubtLock)
@@ -137,8 +139,8 @@ internal sealed class UnitExitTracker(GuardLog log)
 
     private void TerminateInDoubt(long now)
     {
-        // Hold the lock, so that no unit starts while the units with an unconfirmed start are being terminated. A newly started
-        // unit with the same name would be terminated by mistake.
+        // Hold the lock so that no systemd unit starts meanwhile. A new unit with the same name as one of these would be
+        // terminated by mistake.
         lock (_inDoubtLock)
         {
             if (_inDoubt.Count > 0 && now >= _nextInDoubtCheckBootMs)
@@ -150,8 +152,8 @@ internal sealed class UnitExitTracker(GuardLog log)
     }
 
     /// <summary>
-    /// Whether the unit has a new main process, for example after the program upgraded itself. systemd tracks the change, but may
-    /// miss the exit of a process that is not its child.
+    /// Whether the systemd unit has a new main process, for example after the program upgraded itself. systemd notices the
+    /// change, but may miss that process's exit, because it is not systemd's child.
     /// </summary>
     private bool HasNewMainProcess(PendingExit pending, UnitState state, long now)
     {
@@ -193,8 +195,8 @@ internal sealed class UnitExitTracker(GuardLog log)
         // take a long time.
         if (!state.IsInactive && !(state.HasExited && (pending.Run.LeavesOthers || Systemd.ProcessesOf(unit).Count == 0)))
         {
-            // Leftover processes are still running. Kill them if the lease or the grace period has expired, because systemd would
-            // give them a second grace period.
+            // Some processes are left. Kill them if the lease or the grace period has expired, because systemd would give them a
+            // second grace period.
             var leaseEnd = pending.Run.IsLeased ? pending.Run.Record.Run.LeaseEndBootMs : long.MaxValue;
             if ((pending.Killed != FenceCause.None && !pending.Run.LeavesOthers) || leaseEnd <= now)
             {

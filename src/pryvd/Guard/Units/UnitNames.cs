@@ -3,9 +3,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Builds systemd unit names, such as pryvd-core-0.service in pryvd.slice. An instance always uses the same name, so systemd
-/// prevents it from running twice. If the node uses a non-default data folder, the id of its guard process is added to the names,
-/// so that two clusters on one machine do not collide.
+/// Builds systemd unit names, such as pryvd-core-0.service in pryvd.slice. An instance always gets the same name, so systemd
+/// never runs it twice. With a non-default data folder, the names include a unique id, so that two clusters on one machine do not
+/// collide.
 /// </summary>
 internal sealed class UnitNames
 {
@@ -37,9 +37,7 @@ internal sealed class UnitNames
     public string Container(string component, int number) =>
         $"{_prefix}-{component}-{InstanceId.FromNumber(component, number).Suffix}";
 
-    /// <summary>
-    /// Returns the container name of an instance, or of one service (part) of an instance, such as pryvd-core-0-db.
-    /// </summary>
+    /// <summary>Returns the container name of an instance or of one of its services, such as pryvd-core-0-db.</summary>
     public string Container(InstanceId instance) =>
         $"{Container(instance.Component, instance.Number)}{(instance.Part.Length > 0 ? $"-{instance.Part}" : "")}";
 }

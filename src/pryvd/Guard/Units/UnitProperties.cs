@@ -9,9 +9,9 @@ internal static class UnitProperties
 {
     private const long MicrosecondsPerMs = 1_000;
 
-    // The systemd unit of the guard process, which supervises the instances. Instance units are ordered before this unit, so at
-    // shutdown systemd stops the guard process first. That process then stops each instance as its component file specifies.
-    // systemd stops any remaining units afterwards, while the network is still up.
+    // The systemd unit of the guard process, which supervises the instances. At shutdown, systemd stops this unit before the
+    // instances' units. The guard can then stop each instance as its component file specifies. systemd stops any remaining units
+    // afterwards, while the network is still up.
     private const string GuardUnit = "pryvd-guard.service";
 
     private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
@@ -20,7 +20,7 @@ internal static class UnitProperties
     // assigns to it.
     private static readonly string[] _programFolders = ["/usr/", "/bin/", "/sbin/"];
 
-    // The environment variables that systemd sets automatically for a service that runs as a specific user.
+    // The environment variables that systemd sets automatically when a service runs as a given user.
     private static readonly string[] _implicitVariables = ["HOME", "USER", "LOGNAME", "SHELL", "LANG"];
 
     /// <param name="message">The message to which the property list is appended.</param>
@@ -92,9 +92,9 @@ internal static class UnitProperties
                 v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}")))
             );
 
-    // Appends the systemd unit's stop settings. The unit stays loaded after it exits, so that its exit status can still be read
-    // after the guard process restarts. The signal and timeout apply only to leftover processes and manual stops. When the daemon
-    // requests a stop, the guard process sends the signals itself.
+    // Appends the systemd unit's stop settings. The unit stays loaded after it exits, so that a restarted guard process can still
+    // read its exit status. Normally the guard process sends the stop signals itself, so the signal and timeout here apply only
+    // to leftover processes and manual stops.
     private static void AppendStopSettings(BusMessage list, GuardUnitOrder unit) =>
         list.Property("RemainAfterExit", "b", v => v.Flag(true))
             .Property("KillMode", "s", v => v.Text("control-group"))

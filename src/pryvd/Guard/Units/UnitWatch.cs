@@ -45,8 +45,8 @@ internal sealed class UnitWatch
     /// </summary>
     public void MarkInDoubt(string unit)
     {
-        // Record the unit directly instead of queueing the work for the polling thread. The next start request may arrive while
-        // that thread is still waiting for systemd.
+        // Record the unit now, not on the polling thread. That thread may still be waiting for systemd when the next start
+        // request arrives.
         _ended.MarkInDoubt(unit);
         Post(() => { });
     }
@@ -58,7 +58,9 @@ internal sealed class UnitWatch
     /// If an earlier start of the unit was never confirmed, terminates the unit so that it can be started again. May block on
     /// systemd.
     /// </summary>
-    /// <exception cref="GuardException">The unit has not stopped yet, so a new start would be terminated too.</exception>
+    /// <exception cref="GuardException">
+    /// The systemd unit is still being stopped, so a newly started process would be terminated too.
+    /// </exception>
     public void RequireNotInDoubt(string unit) => _ended.RequireNotInDoubt(unit);
 
     private int NextTimeoutMs =>

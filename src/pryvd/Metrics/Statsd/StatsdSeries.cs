@@ -38,7 +38,7 @@ internal sealed class StatsdSeries
         }
     }
 
-    /// <summary>Drops the series of instances that are no longer on this node.</summary>
+    /// <summary>Drops the metrics of instances that are no longer on this node.</summary>
     public void RetainOnly(IReadOnlySet<InstanceId> local)
     {
         lock (_gate)

@@ -183,7 +183,7 @@ public sealed record AlertCode(
         "node_unreachable",
         NoticeKind.Node,
         AlertSeverity.Warning,
-        "A node has not reported for a minute, but is not declared dead because many nodes are silent.",
+        "A node has not reported for a minute, but is not declared dead because many nodes are unresponsive.",
         "Instances on {name} may not serve, and are not replaced.",
         "pryvd node list"
     );
@@ -610,7 +610,7 @@ public sealed record AlertCode(
         NoticeKind.Message,
         AlertSeverity.Warning,
         "The setting of a notification receiver cannot be read.",
-        "{name} is not told about alerts.",
+        "{name} receives no alerts.",
         "pryvd notify list"
     );
 
@@ -619,7 +619,7 @@ public sealed record AlertCode(
         NoticeKind.Message,
         AlertSeverity.Warning,
         "Notifications cannot be delivered to a receiver.",
-        "{name} is not told about alerts.",
+        "{name} receives no alerts.",
         "pryvd notify test {name}"
     );
 
@@ -628,7 +628,7 @@ public sealed record AlertCode(
         NoticeKind.Message,
         AlertSeverity.Warning,
         "The mail server rejects some of a receiver's addresses.",
-        "The rejected addresses are not told about alerts.",
+        "The rejected addresses receive no alerts.",
         "pryvd notify test {name}"
     );
 

@@ -3,7 +3,7 @@ namespace Pryvd.Model.Alerts;
 /// <summary>How urgent an alert is. The values are ordered from the worst to the mildest.</summary>
 public enum AlertSeverity
 {
-    /// <summary>A service is down, data was lost, or a configured protection of the data (such as a backup) is missing.</summary>
+    /// <summary>A service is down, data was lost, or a configured backup or other safeguard is missing.</summary>
     Critical,
 
     /// <summary>An operator should act, but the problem can wait until working hours.</summary>

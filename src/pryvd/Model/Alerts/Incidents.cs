@@ -1,8 +1,6 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>
-/// Queries that combine the currently active alerts with the alert history that the cluster has recorded (incidents).
-/// </summary>
+/// <summary>Queries over both the active alerts and the recorded alert history.</summary>
 public static class Incidents
 {
     /// <summary>How long the status command keeps showing an unacknowledged critical incident after it has ended.</summary>

@@ -19,7 +19,7 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// <summary>True if the condition resolves automatically and needs no operator.</summary>
     public bool IsTransient { get; init; }
 
-    /// <summary>Further components affected by the alert, besides the component named in <see cref="Subject"/>.</summary>
+    /// <summary>Other components that the alert affects, besides the one in <see cref="Subject"/>.</summary>
     public IReadOnlyList<string> Components { get; init; } = [];
 
     /// <summary>The instances that the alert reports as down, if <see cref="Subject"/> is a node.</summary>

@@ -16,7 +16,7 @@ public enum NoticeKind
 
     Update,
 
-    /// <summary>Alerts about an execution of a scheduled component.</summary>
+    /// <summary>Alerts about a run of a component that has a cron schedule.</summary>
     Run,
 
     Job,

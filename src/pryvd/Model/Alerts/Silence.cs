@@ -58,7 +58,7 @@ public static class Silence
     }
 
     /// <summary>Returns true if any of the silences applies to an alert.</summary>
-    /// <param name="key">The key that identifies the alert (<see cref="Notice.Key"/>).</param>
+    /// <param name="key">The alert's <see cref="Notice.Key"/>.</param>
     public static bool Covers(IReadOnlyDictionary<string, long> silences, string key) =>
         silences.Count > 0
         && (

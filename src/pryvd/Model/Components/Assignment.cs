@@ -3,23 +3,21 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Assigns an instance to a node. Only that node's agent acts on the assignment.</summary>
+/// <summary>Assigns an instance to a node. Only that node acts on the assignment.</summary>
 public sealed record Assignment
 {
     public required InstanceId Instance { get; init; }
 
     /// <summary>
-    /// If this assignment is for one service (part) of a multi-service instance, the assignment of the whole instance. Otherwise
-    /// null.
+    /// If this assignment is for one of an instance's several programs, the assignment of the whole instance. Otherwise null.
     /// </summary>
     public Assignment? Parent { get; init; }
 
     private readonly InstanceId? _owner;
 
     /// <summary>
-    /// The instance whose folders and variables this assignment uses. Normally this is the assigned instance. For a temporary
-    /// helper process, it is the instance that the helper belongs to (see <see cref="ReleaseAssignment"/> and
-    /// <see cref="StandIns"/>).
+    /// The instance whose folders and variables are used. This differs from the assigned instance only for temporary helper
+    /// processes; see <see cref="ReleaseAssignment"/> and <see cref="StandIns"/>.
     /// </summary>
     public InstanceId Owner
     {
@@ -28,7 +26,8 @@ public sealed record Assignment
     }
 
     /// <summary>
-    /// Whether this assignment is for a temporary helper process that runs alongside the instance named in <see cref="Owner"/>.
+    /// Whether this assignment is for a temporary helper process, such as the 'release' hook. <see cref="Owner"/> is the instance
+    /// that it belongs to.
     /// </summary>
     public bool IsAuxiliary => Owner != Instance;
 
@@ -39,14 +38,14 @@ public sealed record Assignment
     public required NodeId Node { get; init; }
 
     /// <summary>
-    /// Log index of the command that assigned the instance to this node. The value never decreases. Together with the cluster's
-    /// epoch, it forms the fencing token (invariant 7 in docs/promises.md).
+    /// Raft log index of the command that assigned the instance to this node. It never decreases. Together with the cluster's
+    /// epoch, it serves as the fencing token (invariant 7 in docs/promises.md).
     /// </summary>
     public required long Generation { get; init; }
 
     /// <summary>
-    /// The generation (fencing token) with which the instance was first assigned to this node. A change of replica role creates a
-    /// new generation, so the first one is saved here. 0 if the role has not changed.
+    /// The fencing token with which the instance first arrived on this node. Saved here because a change of replica role issues a
+    /// new token. 0 if the role has not changed.
     /// </summary>
     public long ArrivalGeneration { get; init; }
 
@@ -54,9 +53,8 @@ public sealed record Assignment
     public InstanceRole Role { get; init; }
 
     /// <summary>
-    /// True if this follower has caught up with its primary, and the primary has not continued without it since then. Only an
-    /// in-sync follower may be promoted automatically. An in-sync follower that is unreachable may have newer data than all other
-    /// replicas.
+    /// True if this follower has caught up with its primary, and the primary has not gone on without it since. Only such a
+    /// follower may be promoted automatically. Even while unreachable, it may have newer data than all other replicas.
     /// </summary>
     public bool InSync { get; init; }
 
@@ -64,8 +62,8 @@ public sealed record Assignment
     public long SyncMs { get; init; }
 
     /// <summary>
-    /// For a failed primary: the cluster time at which the failover began to wait for the other replicas. The value is ignored if
-    /// the primary's status changed after this time.
+    /// For a failed primary: the cluster time since which the failover has waited for the other replicas. Ignored if the
+    /// primary's status has changed since then.
     /// </summary>
     public long AwaitingMs { get; init; }
 
@@ -79,14 +77,14 @@ public sealed record Assignment
     public required long SpecVersion { get; init; }
 
     /// <summary>
-    /// The earliest spec version whose runtime settings equal those of the assigned spec (<see cref="RuntimeSpec"/>). A process
+    /// The earliest version that runs the program in the same way as the assigned one (<see cref="RuntimeSpec"/>). A process
     /// started with that version needs no restart.
     /// </summary>
     public required long RunVersion { get; init; }
 
     /// <summary>
-    /// The instance's services (parts) that keep running during an update, because their runtime settings last changed before
-    /// <see cref="RunVersion"/>. Maps each part name to the spec version in which the part last changed.
+    /// The instance's services that keep running during an update, because it does not change them. Maps each name to the version
+    /// in which the service last changed, which is older than <see cref="RunVersion"/>.
     /// </summary>
     public IReadOnlyDictionary<string, long> Unchanged { get; init; } = NoParts;
 
@@ -95,14 +93,12 @@ public sealed record Assignment
 
     public static readonly IReadOnlyDictionary<string, long> NoParts = new SortedDictionary<string, long>(StringComparer.Ordinal);
 
-    /// <summary>
-    /// Returns the spec version in which the runtime settings of one service (part) of the instance last changed.
-    /// </summary>
+    /// <summary>Returns the last spec version that changed how the given service of the instance runs.</summary>
     public long RunVersionOf(string part) => Unchanged.GetValueOrDefault(part, RunVersion);
 
     /// <summary>
-    /// Returns true if a process that was started with the given generation (fencing token) belongs to this assignment. Several
-    /// generations can match, because a change of replica role creates a new generation while the process may keep running.
+    /// Returns true if a process with the given generation (fencing token) belongs to this assignment. Older generations may
+    /// match too, because a change of replica role increases the generation while the process may keep running.
     /// </summary>
     public bool Covers(long generation) =>
         generation == Generation || (ArrivalGeneration > 0 && generation >= ArrivalGeneration && generation < Generation);
@@ -139,15 +135,14 @@ public sealed record Assignment
     public required bool HomeMade { get; init; }
 
     /// <summary>
-    /// Id of the job that moved the data folder to this node, or 0 if the folder was created on this node. A data folder with a
-    /// lower job id is outdated.
+    /// Id of the job that moved the instance's data to this node, or 0 if the data was created here. A data folder that is marked
+    /// with a lower job id is outdated.
     /// </summary>
     public long HomeJob { get; init; }
 
     /// <summary>
-    /// The lowest assignment generation that a data folder must have for the instance to start from it. A folder with a lower
-    /// generation comes from a disk that was restored from an old image. The value is 0 if no such folder exists, and is reset to
-    /// 0 once the instance is healthy again.
+    /// The instance must not start from a data folder whose generation is below this value, because such a folder comes from an
+    /// old disk image. 0 if there is no such folder. Reset to 0 once the instance is healthy again.
     /// </summary>
     public long HomeFrom { get; init; }
 
@@ -169,8 +164,8 @@ public sealed record Assignment
     public required long Restart { get; init; }
 
     /// <summary>
-    /// True if the restart was requested because variables or files changed. In that case, only those services (parts) of the
-    /// instance that use the changed variables or files are restarted.
+    /// True if the restart was requested because variables or files changed. Only the instance's services that use them are then
+    /// restarted.
     /// </summary>
     public bool RestartsChanged { get; init; }
 
@@ -178,21 +173,23 @@ public sealed record Assignment
     public bool IsRestartPending(Component component) =>
         Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
 
-    /// <summary>Cluster time at which the current spec version was assigned, or 0 if no update policy needs this time.</summary>
+    /// <summary>Cluster time at which the instance was told to run its current version. 0 if no update policy needs it.</summary>
     public long VersionAssignedMs { get; init; }
 
     /// <summary>
-    /// The spec version (see <see cref="RunVersion"/>) for which this instance must run the update's verification check, or 0.
+    /// The version (a <see cref="RunVersion"/>) that this instance must test with the update's verification check, or 0.
     /// </summary>
     public long Verify { get; init; }
 
-    /// <summary>The spec version whose <c>release</c> hook must run on this instance before the version starts, or 0.</summary>
+    /// <summary>
+    /// The component version for which the <c>release</c> hook must run on this instance, or 0. That version starts only after
+    /// the hook has run.
+    /// </summary>
     public long Release { get; init; }
 
     /// <summary>
-    /// Cluster time up to which the component's cron schedule has been processed, or 0 if there is no schedule. The instance next
-    /// runs at the first scheduled time after this value. While the instance is running, the value is the start time of that
-    /// execution.
+    /// The instance next runs at the first scheduled time after this cluster time. While the instance runs, this is its start
+    /// time. 0 if the component has no schedule.
     /// </summary>
     public long ScheduleCheckedMs { get; init; }
 
@@ -203,7 +200,7 @@ public sealed record Assignment
     public required IReadOnlyDictionary<string, int> Ports { get; init; }
 
     /// <summary>
-    /// The port numbers reserved for the temporary processes that serve requests during an update (<see cref="StandIns"/>).
+    /// The port numbers reserved for the temporary processes that serve requests during an update (see <see cref="StandIns"/>).
     /// </summary>
     public IReadOnlyDictionary<string, int> SparePorts { get; init; } = NoPorts;
 
@@ -212,9 +209,7 @@ public sealed record Assignment
     /// <summary>All port numbers that the instance occupies on its node.</summary>
     public IReadOnlyDictionary<string, int> AllPorts => SparePorts.Count == 0 ? Ports : Ports.Concat(SparePorts).ToDictionary();
 
-    /// <summary>
-    /// During an update that starts the new version alongside the old one, the record of the old version. Otherwise null.
-    /// </summary>
+    /// <summary>The old version, while an update starts the new one beside it. Otherwise null.</summary>
     public PreviousRun? Previous { get; init; }
 
     /// <summary>Why the instance was placed on this node.</summary>

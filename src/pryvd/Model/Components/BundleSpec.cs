@@ -1,9 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// A folder or file that lies next to the component file and is distributed to the nodes like a program archive (artifact). It is
-/// mounted read-only in the container. If <paramref name="Mount"/> is one of the container's data folders, the files are copied
-/// there instead.
+/// A folder or file next to the component file that is shipped to the nodes. It is mounted read-only in the container. If
+/// <paramref name="Mount"/> is one of the container's data folders, the files are copied there instead.
 /// </summary>
 /// <param name="Source">The name of the folder or file, for display.</param>
 /// <param name="Mount">The path in the container.</param>

@@ -9,20 +9,20 @@ public static class CleanShutdown
     private const uint FinalSyncCommandVersion = 5;
 
     /// <summary>
-    /// Returns the cluster time at which a machine shutdown stopped the instance, or null if no shutdown stopped the instance.
+    /// Returns the cluster time at which the instance was stopped by a machine shutdown, or null if it was not.
     /// </summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment)
     {
-        // An instance that should be running but is reported as stopped was stopped by a machine shutdown. A status that is older
-        // than the assignment is ignored, because it belongs to an earlier assignment.
+        // If an instance should run but is reported as stopped, its machine was shut down. A status from before the instance's
+        // latest assignment is ignored.
         var status = state.Running.StatusOf(assignment);
         var isShutDown = assignment.Wanted && status is { State: InstanceState.Stopped } && status.Changed > assignment.Changed;
         return isShutDown ? state.PastMs(status!.SinceMs) : null;
     }
 
     /// <summary>
-    /// Returns true if the machine was shut down but its last writes did not reach the standby copy of the instance's data. In
-    /// that case there is no automatic failover.
+    /// Returns true if the machine shut down before the instance's last writes reached its standby copy. There is then no
+    /// automatic failover.
     /// </summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
         SupportsFinalSync(state, assignment.Node)

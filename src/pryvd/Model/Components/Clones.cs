@@ -9,8 +9,8 @@ public static class Clones
     private const string HostNamespace = "host";
 
     /// <summary>
-    /// Container settings that an isolated clone cannot use, because they need a network or would mount the original's files from
-    /// a server.
+    /// Container settings that are not allowed in an isolated clone, because they need a network or could mount the original
+    /// component's files.
     /// </summary>
     private static readonly string[] NetworkSettings = ["dns", "dns_search", "dns_opt", ContainerSettings.Shares];
 
@@ -133,7 +133,8 @@ public static class Clones
         state.Running.Components.GetValueOrDefault(component)?.Spec.Cloned?.Of ?? component;
 
     /// <summary>
-    /// Returns the instance from which a clone's instance was copied. Any other instance is returned unchanged.
+    /// Maps an instance of a cloned component to the original instance that it was copied from. Any other instance is returned
+    /// unchanged.
     /// </summary>
     public static InstanceId OriginOf(ClusterState state, InstanceId instance) =>
         instance with
@@ -157,9 +158,9 @@ public static class Clones
         || program.Container.GetValueOrDefault("ipc") is [HostNamespace];
 
     /// <summary>
-    /// Adapts a port of the original component for its clone. If the clone is not isolated and its program listens directly on
-    /// the node, a fixed port number is kept. Such a clone must run on a different node than the original to avoid a port
-    /// conflict.
+    /// Returns the port settings that a clone uses in place of the original component's. A fixed port number is kept if the clone
+    /// is not isolated and listens directly on the node. Such a clone must run on a different node than the original to avoid a
+    /// port conflict.
     /// </summary>
     private static PortSpec PortOf(PortSpec port, bool isIsolated)
     {

@@ -11,7 +11,7 @@ public static class ClusterVariables
     public static bool IsName(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsKey(name[Prefix.Length..]);
 
-    /// <summary>Returns the distinct keys that the spec references.</summary>
+    /// <summary>Returns the names of the cluster variables that the spec references, without duplicates.</summary>
     public static IReadOnlyList<string> KeysOf(ComponentSpec spec) =>
         [
             .. ExpandableStrings(spec)

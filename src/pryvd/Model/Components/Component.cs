@@ -16,7 +16,7 @@ public sealed record Component
     public required long Version { get; init; }
 
     /// <summary>
-    /// The spec version in which the runtime settings last changed (<see cref="RuntimeSpec"/>). Never greater than
+    /// The last spec version that changed how the component's processes run (<see cref="RuntimeSpec"/>). Never greater than
     /// <see cref="Version"/>.
     /// </summary>
     public required long RunVersion { get; init; }
@@ -30,20 +30,20 @@ public sealed record Component
     /// <summary>The retention policy that applies to the component's data once the component is deleted.</summary>
     public DataRetention DataRetention { get; init; } = DataRetention.Stays;
 
-    /// <summary>Index of the command that purged all of the component's earlier data, or 0.</summary>
+    /// <summary>Log index of the command that deleted all of the component's earlier data, or 0.</summary>
     public long EmptyFrom { get; init; }
 
     public UpdateState Update { get; init; } = UpdateState.None;
 
-    /// <summary>Index of the command that last requested a rolling restart, or 0.</summary>
+    /// <summary>Log index of the command that last requested a rolling restart, or 0.</summary>
     public long RestartFrom { get; init; }
 
     /// <summary>The latest spec version for which the <c>release</c> hook has run or was not needed, or 0.</summary>
     public long Released { get; init; }
 
     /// <summary>
-    /// Log index of the command that changed this component together with other components, or 0. Components changed by the same
-    /// command are rolled back together. They also wait for each other's release steps, such as database migrations.
+    /// If one command changed this component together with others, the log index of that command; otherwise 0. Such components
+    /// are rolled back together. They also wait for each other's release steps, such as database migrations.
     /// </summary>
     public long Batch { get; init; }
 

@@ -10,12 +10,12 @@ public sealed record ComponentSpec
     public const int MaxCount = 1_000;
     public const int MaxReplicas = 5;
 
-    /// <summary>Must satisfy <see cref="Names.IsName"/>.</summary>
+    /// <summary>The component's name. Must satisfy <see cref="Names.IsName"/>.</summary>
     public required string Name { get; init; }
 
     /// <summary>
-    /// Number of instances, which are numbered from 0. If this spec describes one service (part) of a component, the number of
-    /// processes of that service in each instance.
+    /// Number of instances, which are numbered from 0. In the spec of a single service within a component, the number of
+    /// processes per instance.
     /// </summary>
     public required int Count { get; init; }
 
@@ -61,7 +61,7 @@ public sealed record ComponentSpec
     /// <summary>Files rendered for each instance into the folder <see cref="InstanceVariables.Files"/>.</summary>
     public IReadOnlyList<FileSpec> Files { get; init; } = [];
 
-    /// <summary>For a container: folders and files that are distributed to the nodes together with the component.</summary>
+    /// <summary>Folders and files that are uploaded with the component and mounted into its container.</summary>
     public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
 
     public IReadOnlyList<PortSpec> Ports { get; init; } = [];
@@ -82,8 +82,8 @@ public sealed record ComponentSpec
     public IReadOnlyList<string> Spread { get; init; } = ["datacenter"];
 
     /// <summary>
-    /// Restricts an instance and all copies of its data to one <c>datacenter</c>, one <c>group</c> or one value of a tag key.
-    /// Empty for no restriction (<see cref="DataResidency"/>).
+    /// Keeps an instance and all copies of its data on nodes that share one <c>datacenter</c>, <c>group</c> or tag value. Empty
+    /// for no restriction. See <see cref="DataResidency"/>.
     /// </summary>
     public string StaysIn { get; init; } = "";
 
@@ -117,7 +117,7 @@ public sealed record ComponentSpec
     /// <summary>Name of the file in the data folder to which the instance writes one JSON line per request, or empty.</summary>
     public string Traffic { get; init; } = "";
 
-    /// <summary>The update policy in the file, or null if the file has none.</summary>
+    /// <summary>The update policy that the component file specifies, or null if it specifies none.</summary>
     public UpdatePolicy? Update { get; init; }
 
     /// <summary>The update policy in the file, or the default policy.</summary>
@@ -138,31 +138,27 @@ public sealed record ComponentSpec
         new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The services (parts) that make up an instance, if there are several. Each part has its own spec, and the other parts reach
-    /// it by its name. All parts share one node and one data folder, and are moved, backed up and updated together.
+    /// The services that make up an instance, if there are several. Each has its own spec and is reachable by name from the
+    /// others. They share one node and one data folder, and are moved, backed up and updated together.
     /// </summary>
     public IReadOnlyList<ComponentSpec> Parts { get; init; } = [];
 
-    /// <summary>
-    /// The start dependencies of one service (part) of a component. Maps the name of each required part to the stage that it must
-    /// reach before this part starts.
-    /// </summary>
+    /// <summary>The services that this service waits for before it starts, each with the stage that it must reach.</summary>
     public IReadOnlyDictionary<string, PartStage> After { get; init; } =
         new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The network that a containerized service (part) of a component uses. The value is a <see cref="PartNetwork"/> constant, or
-    /// the name of another part whose network is shared. If empty, the part uses the instance's network.
+    /// The network of this service's container: a <see cref="PartNetwork"/> constant, or the name of another service whose
+    /// network it shares. Empty for the instance's own network.
     /// </summary>
     public string Network { get; init; } = "";
 
     /// <summary>
-    /// The address of a containerized service (part) in its instance's network, with the prefix length, such as 172.20.0.5/24. If
-    /// empty, the node assigns an address.
+    /// The IP address of a service's container in the instance's network, such as 172.20.0.5/24. If empty, the node assigns one.
     /// </summary>
     public string Address { get; init; } = "";
 
-    /// <summary>Additional host names under which the other services (parts) of the instance can reach this container.</summary>
+    /// <summary>Extra host names by which the instance's other services can reach this container.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
     /// <summary>
@@ -172,13 +168,13 @@ public sealed record ComponentSpec
     public IReadOnlyList<string> Networks { get; init; } = [];
 
     /// <summary>
-    /// The number of nodes that run this service (part) of a component, including the node of the component's instance.
+    /// The number of nodes on which this program of a component runs, including the node that runs the instance itself.
     /// </summary>
     public int Nodes { get; init; } = 1;
 
     /// <summary>
-    /// Set only in a component that was generated to run one service (part) of another component on additional nodes
-    /// (<see cref="SpreadParts"/>). The value is the name of that other component. Otherwise empty.
+    /// If this component was generated to run one program of another component on additional nodes, the name of that other
+    /// component (see <see cref="SpreadParts"/>). Otherwise empty.
     /// </summary>
     public string Owner { get; init; } = "";
 
@@ -194,23 +190,19 @@ public sealed record ComponentSpec
     public bool EachBoot { get; init; }
 
     /// <summary>
-    /// The data folders of one service (part) of a component. Maps each path in the container to a subfolder of the instance's
-    /// data folder. A part without a container has one entry, with the empty path as its key. Parts that name the same subfolder
-    /// share it.
+    /// Maps each data path in a service's container to a subfolder of the instance's data folder. A service without a container
+    /// has one entry with an empty key. Services that name the same subfolder share it.
     /// </summary>
     public IReadOnlyDictionary<string, string> Folders { get; init; } =
         new SortedDictionary<string, string>(StringComparer.Ordinal);
 
-    /// <summary>
-    /// The specs of the processes to run: one for each of the component's services (parts), or this spec itself if the component
-    /// has no parts.
-    /// </summary>
+    /// <summary>One spec per service of the component, or just this spec if the component is a single program.</summary>
     public IReadOnlyList<ComponentSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
 
     /// <summary>
-    /// The processes of all of the component's services (parts), with their names. If a part has several processes, the first one
-    /// uses the part's name, ports, hooks and aliases. Additional processes are named like <c>worker-2</c>. They are listed last,
-    /// so that adding one does not change the addresses of other parts.
+    /// All processes of the component's programs (parts), with their names. The first process of a program gets its name, ports,
+    /// hooks and aliases. Further processes are named like <c>worker-2</c>. They are listed last, so that adding one does not
+    /// change the addresses of the others.
     /// </summary>
     public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses =>
         Parts
@@ -221,8 +213,8 @@ public sealed record ComponentSpec
                 )
             );
 
-    /// <summary>Returns the name of the second or a later process of a service (part), such as <c>worker-2</c>.</summary>
-    /// <param name="number">The number of the process, 2 or higher.</param>
+    /// <summary>Returns the name of an additional process of a service, such as <c>worker-2</c>.</summary>
+    /// <param name="number">The number to append to the name; 2 or higher.</param>
     public static string NameOfCopy(string part, int number) => string.Create(CultureInfo.InvariantCulture, $"{part}-{number}");
 
     /// <summary>All artifacts that a node needs to run the component.</summary>
@@ -232,8 +224,8 @@ public sealed record ComponentSpec
             .OfType<ArtifactRef>();
 
     /// <summary>
-    /// Maximum time needed to stop an instance. The grace periods of its services (parts) are added up, because each part stops
-    /// only after the parts that depend on it.
+    /// The longest time that stopping an instance can take. The grace periods of its services add up, because a service stops
+    /// only after those that depend on it.
     /// </summary>
     public int MaxStopMs => (int)Math.Min(int.MaxValue, ProcessSpecs.Sum(process => (long)process.Stop.GraceMs));
 

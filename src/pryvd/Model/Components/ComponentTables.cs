@@ -7,7 +7,6 @@ public sealed record ComponentTables
 {
     public static readonly ComponentTables Empty = new();
 
-    /// <summary>Components by name.</summary>
     public ImmutableSortedDictionary<string, Component> Components { get; init; } =
         ImmutableSortedDictionary.Create<string, Component>(StringComparer.Ordinal);
 
@@ -40,15 +39,14 @@ public sealed record ComponentTables
     public ImmutableDictionary<NodeId, long> Graces { get; init; } = ImmutableDictionary<NodeId, long>.Empty;
 
     /// <summary>
-    /// Returns true if both tables have the same components, assignments and failover grace periods. Instance statuses are not
-    /// compared.
+    /// Returns true if both have the same components, assignments and failover grace periods. Instance statuses are ignored.
     /// </summary>
     public bool HasSameDesiredState(ComponentTables other) =>
         ReferenceEquals(Components, other.Components)
         && ReferenceEquals(Assignments, other.Assignments)
         && ReferenceEquals(Graces, other.Graces);
 
-    /// <summary>Returns the instance's status under its current assignment, or null if none has been reported yet.</summary>
+    /// <summary>Returns the instance's status, or null if none was reported since the instance was last assigned.</summary>
     public InstanceStatus? StatusOf(Assignment assignment) =>
         Statuses.TryGetValue(assignment.Instance, out var status) && status.Generation == assignment.Generation ? status : null;
 
@@ -71,9 +69,9 @@ public sealed record ComponentTables
     public bool IsServing(Assignment assignment) => assignment.Wanted && StatusOf(assignment)?.State == InstanceState.Healthy;
 
     /// <summary>
-    /// Returns the port number on which the named port currently serves requests, or null if it is not serving. If the instance
-    /// has several services (parts), only the health of the part that owns the port matters. During a start-first update, the
-    /// result may be a port of the temporary process that runs the new version.
+    /// Returns the number on which the named port currently serves requests, or null if it is not serving. Only the health of the
+    /// program that owns the port matters. During an update, the result may be the port of a temporary process that runs the new
+    /// version.
     /// </summary>
     public int? ServedPort(Assignment assignment, string port) => StatusOf(assignment)?.ServedPort(assignment, port);
 }

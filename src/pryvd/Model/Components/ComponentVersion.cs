@@ -6,7 +6,7 @@ public enum VersionOutcome
     /// <summary>The outcome is not known: the version is the current one, or it was replaced before it ran.</summary>
     Open,
 
-    /// <summary>The version ran and was healthy.</summary>
+    /// <summary>This component version has run and was healthy.</summary>
     Ran,
 
     /// <summary>The update to this version failed and was rolled back.</summary>
@@ -26,10 +26,7 @@ public sealed record ComponentVersion
     /// <summary>Cluster time at which the version was submitted, or 0 if that was before version history was recorded.</summary>
     public required long TimeMs { get; init; }
 
-    /// <summary>
-    /// The client that submitted the version. Its node name is empty if the version was submitted before version history was
-    /// recorded.
-    /// </summary>
+    /// <summary>Who submitted the version. The node name is empty for versions from before the history was recorded.</summary>
     public required Actor Actor { get; init; }
 
     public required string Cause { get; init; }

@@ -328,7 +328,9 @@ public enum ContainerSettingKind
 /// <param name="Description">Help text.</param>
 public sealed record ContainerSetting(string Name, ContainerSettingKind Kind, string Pattern, string Expected, string Description)
 {
-    /// <summary>Until 0.6: the stricter pattern that nodes of version 0.3 require, or empty if there is none.</summary>
+    /// <summary>
+    /// Until 0.6: a stricter pattern for this setting's value, which nodes running version 0.3 enforce. Empty if there is none.
+    /// </summary>
     public string LegacyPattern { get; init; } = "";
 
     public bool Matches(string text) => Regex.IsMatch(text, Pattern, RegexOptions.CultureInvariant);

@@ -1,8 +1,9 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Restricts an instance's data to one datacenter, group or tag value (<see cref="ComponentSpec.StaysIn"/>). The instance may
-/// move only to nodes with the same value as its current node. The restriction acts as an additional placement constraint.
+/// Keeps an instance's data within one datacenter, node group or other tagged set of nodes (<see cref="ComponentSpec.StaysIn"/>).
+/// For example, the instance may then move only to nodes in its current datacenter. This acts as an additional placement
+/// constraint.
 /// </summary>
 public static class DataResidency
 {
@@ -22,7 +23,7 @@ public static class DataResidency
         };
 
     /// <summary>
-    /// Returns the residency constraint that a node must satisfy to host the instance, or null if there is none.
+    /// Returns the tag constraint that keeps the instance's data in its required location, or null if there is none.
     /// </summary>
     private static TagConstraint? ConstraintOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode)
     {
@@ -36,12 +37,13 @@ public static class DataResidency
             : new TagConstraint(spec.StaysIn, [], Not: true);
     }
 
-    /// <summary>Returns the spec with the instance's residency constraint added.</summary>
+    /// <summary>
+    /// Returns the spec with an added placement constraint that keeps the instance's data in its required location ('stays_in').
+    /// </summary>
     /// <param name="state">The cluster state.</param>
-    /// <param name="instance">The instance to place.</param>
     /// <param name="spec">The spec of the instance's component.</param>
     /// <param name="initialNode">
-    /// The node on which the data is first placed. Used only while the cluster state records no node for the instance.
+    /// The node on which the instance's data is first placed. Ignored once the cluster state records a node for the instance.
     /// </param>
     public static ComponentSpec SpecOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode = null) =>
         ConstraintOf(state, instance, spec, initialNode) is { } constraint
@@ -69,13 +71,13 @@ public static class DataResidency
         && state.Nodes.Find(node) is { } other
         && (TagOf(home, key) ?? "") != (TagOf(other, key) ?? "");
 
-    /// <summary>Returns the tag key in the component's 'stays_in' setting, or an empty string.</summary>
+    /// <summary>Returns the value of the component's 'stays_in' setting, such as "datacenter", or an empty string.</summary>
     public static string KeyOf(ClusterState state, string component) =>
         state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
 
     /// <summary>
-    /// Returns the instance's node, even if that node was removed from the cluster. The removed node still determines the
-    /// datacenter, group or tag value in which restored data must stay.
+    /// Returns the instance's node, even if that node was removed from the cluster. Restored data must still stay in the same
+    /// location, such as the datacenter, as that node.
     /// </summary>
     private static Node? NodeOf(ClusterState state, InstanceId instance) =>
         (state.Running.Assignments.ServingOf(instance) ?? state.Running.Assignments.CopiesOf(instance).FirstOrDefault())
@@ -84,8 +86,8 @@ public static class DataResidency
             : null;
 
     /// <summary>
-    /// Returns the node that determines where the instance's data must stay. If an instance of a clone has no node yet, the
-    /// original instance's node is used.
+    /// Returns the node whose location the instance's data must stay in. For a cloned instance that has no node yet, this is the
+    /// node of the original instance.
     /// </summary>
     private static Node? LocationOf(ClusterState state, InstanceId instance) =>
         NodeOf(state, instance) ?? NodeOf(state, Clones.OriginOf(state, instance));

@@ -39,8 +39,7 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
 public enum DataRetention
 {
     /// <summary>
-    /// The data is retained until an operator deletes it. This matches the behaviour up to version 0.3, so that data is never
-    /// deleted without prior notice.
+    /// The data is kept until an operator deletes it, as in pryvd 0.3 and earlier. It is never deleted without notice.
     /// </summary>
     Stays,
 

@@ -3,7 +3,7 @@ namespace Pryvd.Model.Components;
 /// <summary>The action to take when a rendered file of a running instance changes.</summary>
 public enum FileChange
 {
-    /// <summary>No action. The instance notices the change itself.</summary>
+    /// <summary>No action is taken. The program detects the changed file itself.</summary>
     Nothing,
     Signal,
     Command,
@@ -19,7 +19,7 @@ public enum FileChange
 /// The signal to send when the file changes. Empty unless the action is <see cref="FileChange.Signal"/>.
 /// </param>
 /// <param name="Command">
-/// The command to run when the file changes. Empty unless the action is <see cref="FileChange.Command"/>.
+/// The command to run when the file changes. Empty unless the file's action is <see cref="FileChange.Command"/>.
 /// </param>
 public sealed record FileSpec(
     string Path,
@@ -33,7 +33,7 @@ public sealed record FileSpec(
 {
     public const int DefaultMode = 0x180; // 0600
 
-    /// <summary>If true, the template is literal text and is not rendered.</summary>
+    /// <summary>If true, the file's content is used as it is, instead of being rendered as a template.</summary>
     public bool IsText { get; init; }
 
     /// <summary>Path at which the file is also mounted in the container, or empty.</summary>

@@ -45,9 +45,8 @@ public static partial class FstabEntry
 
         string Value(string text) => Placeholders.Expand(text, name => Escape(expand($"${{{name}}}")));
 
-        // Expands the variables in one mount option. If the option consists only of a variable, it may expand to several options.
-        // Commas in a value are escaped by doubling them. Commas that are already doubled, as they are in compose files, are left
-        // unchanged.
+        // Expands the variables in one mount option. A bare variable may expand to several options. In the value of NAME=VALUE,
+        // single commas are escaped by doubling; already doubled ones, as in compose files, stay.
         string Option(string text) =>
             text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign
                 ? text[..sign] + SingleComma().Replace(Value(text[sign..]), ",,")

@@ -16,8 +16,8 @@ public sealed record HomeList(long Hash, IReadOnlyList<InstanceId> Instances)
     public bool IsKnown => Hash == 0 || Instances.Count > 0;
 
     /// <summary>
-    /// Returns the instance list to store after a node has sent a new report. If the report contains only a hash and that hash
-    /// matches, the stored list is kept. Otherwise the reported list replaces it.
+    /// Returns the list to store after a node's report. Keeps the stored list if the report has only a matching hash, and
+    /// otherwise uses the reported list.
     /// </summary>
     public HomeList Merge(HomeList reported) => !reported.IsKnown && reported.Hash == Hash ? this : reported;
 }

@@ -20,7 +20,6 @@ public static class HookNames
     public const string CheckRestore = "check_restore";
     public const string Release = "release";
 
-    /// <summary>All hooks with their descriptions.</summary>
     public static readonly IReadOnlyList<(string Name, string Meaning)> All =
     [
         (

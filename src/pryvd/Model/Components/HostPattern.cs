@@ -35,8 +35,7 @@ public static class HostPattern
             : one;
 
     /// <summary>
-    /// Returns the host pattern as proxies and DNS expect it. A per-user pattern such as {user}.example becomes the wildcard
-    /// *.example.
+    /// Converts a host name pattern to the form that proxies and DNS expect. For example, {user}.example becomes *.example.
     /// </summary>
     public static string ToWildcard(string host) => IsPerUser(host) ? Any + host[User.Length..] : host;
 

@@ -9,13 +9,13 @@ namespace Pryvd.Model.Components;
 /// <param name="Copy">The replica number. 0 for the first replica and for instances that are not replicated.</param>
 public readonly record struct InstanceId(string Component, int Ordinal, int Copy = 0) : IComparable<InstanceId>
 {
-    // The name of a service (part) within the instance. An empty name is stored as null, so that the struct's default value
-    // equals an id without a part.
+    // The name of one program (part) within the instance. An empty name is stored as null, so that the struct's default value
+    // equals an id without such a name.
     private readonly string? _part;
 
     /// <summary>
-    /// The name of one service (part) of the instance, such as <c>db</c> in <c>core/0/db</c>. Empty if the id refers to the whole
-    /// instance. Only the instance's own node handles parts individually.
+    /// The service name in an id such as <c>core/0/db</c>, or empty if the id means the whole instance. Only the instance's own
+    /// node deals with single services.
     /// </summary>
     public string Part
     {
@@ -23,12 +23,12 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
         init => _part = value.Length == 0 ? null : value;
     }
 
-    /// <summary>The id of the whole instance, without the name of a service (part).</summary>
+    /// <summary>The instance id without the program name: <c>wiki/0/db</c> becomes <c>wiki/0</c>.</summary>
     public InstanceId Parent => this with { Part = "" };
 
     /// <summary>
-    /// The instance number and replica number encoded in one integer, as used in messages and by the guard process. For the first
-    /// replica, the value equals the instance number.
+    /// The instance number and replica number combined into one integer, for use in messages. For the first replica it equals the
+    /// instance number.
     /// </summary>
     public int Number => Ordinal + (Copy * ComponentSpec.MaxCount);
 
@@ -38,7 +38,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     /// <summary>The text after the component name, such as <c>0</c> or <c>0.1</c>.</summary>
     public string Suffix => Copy == 0 ? Text(Ordinal) : $"{Text(Ordinal)}.{Text(Copy)}";
 
-    /// <summary>Creates an id from an encoded number.</summary>
+    /// <summary>Creates an id from one number that encodes both the instance and its replica.</summary>
     /// <param name="component">Name of the component.</param>
     /// <param name="number">A value of <see cref="Number"/>. It is external input and may be invalid.</param>
     public static InstanceId FromNumber(string component, int number) =>

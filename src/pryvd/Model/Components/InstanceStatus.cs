@@ -21,7 +21,7 @@ public enum InstanceState
     /// <summary>The instance is waiting for a restart, and has crashed so often that an operator should investigate.</summary>
     CrashLoop,
 
-    /// <summary>The node could not carry out the assignment. It retries a limited number of times.</summary>
+    /// <summary>The node could not run the instance as assigned. It retries a limited number of times.</summary>
     Failed,
     Stopped,
 
@@ -39,13 +39,12 @@ public enum InstanceState
 }
 
 /// <summary>
-/// The status that a node reported for an instance. The status applies only to one generation (fencing token) of the instance's
-/// assignment.
+/// The status that a node reported for an instance. It is valid only for one generation (fencing token) of the instance.
 /// </summary>
 /// <param name="Node">The node that reported the status.</param>
 /// <param name="Detail">Tells operators what happened, where and why, in at most 500 characters. It never contains the
 /// component's output.</param>
-/// <param name="SpecVersion">The spec version that is running or was attempted (<see cref="Assignment.RunVersion"/>).</param>
+/// <param name="SpecVersion">The version that is running or failed to start (<see cref="Assignment.RunVersion"/>).</param>
 /// <param name="Restart">The value of <see cref="Assignment.Restart"/> that the node has acted on.</param>
 public sealed record InstanceStatus(
     InstanceId Instance,
@@ -60,16 +59,14 @@ public sealed record InstanceStatus(
 )
 {
     /// <summary>
-    /// The reason code that the node reported with the status text. Before version 5 of the Raft command set, nodes report no
-    /// code.
+    /// The machine-readable code that the node reported with the status text. Nodes report no code below cluster version 5.
     /// </summary>
     public StatusReason ReportedNote { get; init; }
 
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
     /// <summary>
-    /// The names of the instance's services (parts) that have failed and are not retried, separated by spaces. Empty before
-    /// version 5 of the Raft command set.
+    /// The instance's services that have failed and are not retried, separated by spaces. Always empty before cluster version 5.
     /// </summary>
     public string FailedParts { get; init; } = "";
 

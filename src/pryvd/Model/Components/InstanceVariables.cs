@@ -24,9 +24,8 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// The environment variable with the node's IP address on which the instance should listen. Component files cannot reference
-    /// this variable, because they may reference only variables that all nodes know. Until 0.6: nodes of version 0.1 do not know
-    /// this variable.
+    /// The environment variable with the IP address on which the instance should listen. Until 0.6: component files cannot
+    /// reference it, because nodes of version 0.1 do not know it.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 
@@ -63,7 +62,7 @@ public static class InstanceVariables
     /// </summary>
     public const string Role = Prefix + "ROLE";
 
-    /// <summary>The replica number, starting at 0.</summary>
+    /// <summary>The environment variable with the replica number, starting at 0.</summary>
     public const string Copy = Prefix + "COPY";
 
     /// <summary>
@@ -84,7 +83,8 @@ public static class InstanceVariables
     public const string Socket = Prefix + "SOCKET";
 
     /// <summary>
-    /// The variable with the name of the running hook. This variable and those declared below it are set only for hooks.
+    /// The environment variable with the name of the running hook. This variable and those declared below it are set only for
+    /// hooks.
     /// </summary>
     public const string Hook = Prefix + "HOOK";
 
@@ -107,8 +107,8 @@ public static class InstanceVariables
     public const string Backup = Prefix + "BACKUP";
 
     /// <summary>
-    /// For a clone: the variable with the name of the original component. Like <see cref="Bind"/>, it is set in the environment
-    /// but cannot be referenced in component files.
+    /// The environment variable that tells a clone which component it was copied from. Like <see cref="Bind"/>, it cannot be
+    /// referenced in component files.
     /// </summary>
     public const string CloneOf = Prefix + "CLONE_OF";
 

@@ -7,7 +7,10 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class LegacyStatusText
 {
-    /// <summary>Also stored in the marker file of a data folder, from where release 0.4 copies it into the status.</summary>
+    /// <summary>
+    /// The status text of an instance that waits for a compose project's data. The text is also stored in the data folder's
+    /// metadata file, from which release 0.4 copies it into the status.
+    /// </summary>
     public const string AwaitingTakeOver = "'pryvd component take-over' copies it, or has given it up";
 
     private const string OutdatedFile = "could not be made anew, and stays as it was";
@@ -32,7 +35,7 @@ public static class LegacyStatusText
         (StatusReasons.AwaitingTakeOver, AwaitingTakeOver),
     ];
 
-    /// <summary>Rewrites a status text so that nodes of release 0.4 can detect the status reason in it.</summary>
+    /// <summary>Rewrites a status text with the phrases that nodes of release 0.4 search for.</summary>
     public static string Encode(string detail)
     {
         foreach (var (current, legacy) in Phrases)

@@ -56,8 +56,8 @@ public static class LostHome
         assignment.Standby is { } standbyId && state.Nodes.Find(standbyId) is { IsRemoved: false } node ? node : null;
 
     /// <summary>
-    /// Returns advice on recovering a moved instance from the data left on its previous node. The text ends with a space. Returns
-    /// an empty string if the old data no longer exists or is not newer than the backups.
+    /// Returns advice on how to recover a moved instance from the data left on its previous node, followed by a space. Returns an
+    /// empty string if that data no longer exists or is not newer than the backups.
     /// </summary>
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
         state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job

@@ -7,11 +7,12 @@ namespace Pryvd.Model.Components;
 /// Data that a removed instance left on a node. If the instance is recreated, it is placed on that node again, even if the node
 /// is currently unresponsive (invariant 11 in docs/promises.md).
 /// </summary>
-/// <param name="Since">Index of the command that removed the instance.</param>
+/// <param name="Since">Raft log index of the command that removed the instance.</param>
 /// <param name="Job">Id of the job that moved the data to this node, or 0. See <see cref="Assignment.HomeJob"/>.</param>
 /// <param name="WasPrimary">Whether the data belonged to the primary replica and is therefore complete.</param>
 /// <param name="From">
-/// The lowest generation of a data folder from which the instance may start. See <see cref="Assignment.HomeFrom"/>.
+/// The instance may start only from a data folder with at least this generation number. A lower number means that the disk was
+/// restored from an old image. See <see cref="Assignment.HomeFrom"/>.
 /// </param>
 public sealed record OrphanedHome(
     InstanceId Instance,

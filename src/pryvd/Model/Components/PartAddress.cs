@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>A fixed address in the network that the containers of an instance share.</summary>
+/// <summary>A container's fixed IP address in the network that it shares with the other containers of its instance.</summary>
 /// <param name="Address">For example 172.20.0.5.</param>
 /// <param name="Network">The network in CIDR notation, for example 172.20.0.0/24.</param>
 public sealed record PartAddress(string Address, string Network)

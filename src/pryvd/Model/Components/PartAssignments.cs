@@ -3,16 +3,17 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives an assignment for each service (part) of an instance. A part's assignment has the same form as that of a
-/// single-process instance, so the node can use the same code to start, check and stop both.
+/// Creates a separate assignment for each program (part) of an instance. The node can then start, check and stop each program
+/// with the same code as a single-process instance.
 /// </summary>
 public static class PartAssignments
 {
-    // Caches the derived assignments, so that callers can detect changes by reference equality.
+    // Caches the results, so that callers can detect a change by comparing references.
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _cache = [];
 
     /// <summary>
-    /// Returns one assignment for each service (part) of the instance, or the assignment itself if the instance has no parts.
+    /// Splits an instance's assignment into one assignment per service. An instance with a single program keeps its own
+    /// assignment.
     /// </summary>
     public static IReadOnlyList<Assignment> For(Assignment assignment) =>
         assignment.Spec.Parts.Count == 0 ? [assignment] : _cache.GetValue(assignment, Create);

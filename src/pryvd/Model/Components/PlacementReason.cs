@@ -12,8 +12,8 @@ public static class PlacementReason
             return $"component {component.Name} is stopped";
         }
 
-        // Return the stored reason while the instance is still being placed or removed. An instance with a schedule is stopped
-        // between its runs, but that does not count as being removed.
+        // Return the stored reason while the instance is being placed or removed. An instance that is stopped between scheduled
+        // runs is not being removed.
         if ((!assignment.Wanted && assignment.Spec.Schedule is null) || state.Running.StatusOf(assignment) is null)
         {
             return assignment.Reason;

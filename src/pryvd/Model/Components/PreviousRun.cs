@@ -1,21 +1,25 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The version that an instance ran before the current update. The old processes keep running until two conditions hold: the
-/// release steps (such as migrations) have succeeded, and the temporary processes of the new version are healthy. A rollback
-/// reuses the version numbers stored here, so it does not restart the old processes.
+/// The version that an instance ran before the current update. Its processes keep running until the release steps, such as
+/// migrations, have succeeded and the new version is healthy. A rollback reuses the version numbers stored here, so it restarts
+/// nothing.
 /// </summary>
-/// <param name="RunVersion">The value of <see cref="Assignment.RunVersion"/> before the update.</param>
-/// <param name="Unchanged">The value of <see cref="Assignment.Unchanged"/> before the update.</param>
+/// <param name="RunVersion">
+/// The spec version whose runtime settings the instance used before the update (<see cref="Assignment.RunVersion"/>).
+/// </param>
+/// <param name="Unchanged">
+/// The instance's programs that were still running an even older version before this update (<see cref="Assignment.Unchanged"/>).
+/// </param>
 /// <param name="HasOtherParts">
-/// Whether the update adds, removes or renames any of the component's services (parts). Such a change alters their network
-/// addresses, so the old and new versions cannot run side by side.
+/// Whether the update adds, removes or renames a service. That changes the services' network addresses, so the old and new
+/// versions cannot run side by side.
 /// </param>
 public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, long> Unchanged, bool HasOtherParts)
 {
     /// <summary>
-    /// Records the previous version when an instance is assigned a spec with different runtime settings. Returns null if no
-    /// record is needed.
+    /// Returns the record of an instance's previous version when the instance gets a spec that needs a restart. Returns null if
+    /// no record is needed.
     /// </summary>
     public static PreviousRun? After(ComponentTables running, Assignment old, ComponentSpec spec)
     {
@@ -36,8 +40,8 @@ public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, lo
     }
 
     /// <summary>
-    /// Looks for a version that an instance ran previously and that has the same runtime settings as the given spec. Returns its
-    /// number, or null if there is none.
+    /// Returns the number of an earlier version that an instance ran with the same runtime settings as the given spec, or null if
+    /// there is none.
     /// </summary>
     /// <param name="isRollback">If false, only a version that is still running is returned.</param>
     public static long? FindRunVersion(ComponentTables running, ComponentSpec spec, bool isRollback) =>

@@ -5,8 +5,7 @@ namespace Pryvd.Model.Components;
 /// services (parts). Any unambiguous form is accepted.
 /// </summary>
 /// <param name="Found">
-/// The id of the matching instance or, if the instance has several services (parts), of the matching part. Null if there is no
-/// match or more than one.
+/// The id of the matching instance, or of the matching service within an instance. Null unless there is exactly one match.
 /// </param>
 /// <param name="Error">Why the name could not be resolved, with the possible choices.</param>
 public sealed record ProcessSelection(InstanceId? Found, string Error)
@@ -63,7 +62,7 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
     public static IEnumerable<InstanceId> ProcessesOf(Assignment instance) =>
         PartAssignments.For(instance).Select(part => part.Instance);
 
-    /// <summary>Returns the assignment that accepts writes for each instance of the component.</summary>
+    /// <summary>Returns the copy of each instance that accepts writes: its primary, if it has replicas.</summary>
     private static IEnumerable<Assignment?> ServingOf(ComponentTables running, string component) =>
         running
             .Assignments.ForComponent(component)

@@ -3,15 +3,17 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives the assignment that runs the <c>release</c> hook of a new version. The hook runs once while the old version is still
-/// running. It runs in a process or container of the new version and uses the instance's folders and variables.
+/// Builds the assignment for the process that runs a new version's <c>release</c> hook. The hook runs once, while the old version
+/// is still running. It uses the new version's program or image, and the instance's folders and variables.
 /// </summary>
 public static class ReleaseAssignment
 {
-    // Caches the derived assignment, so that callers can detect changes by reference equality.
+    // Return the same object for the same input, so that callers can detect changes by reference equality.
     private static readonly ConditionalWeakTable<Assignment, Assignment> _cache = [];
 
-    /// <summary>Returns the assignment that runs the <c>release</c> hook, or null if the hook does not need to run.</summary>
+    /// <summary>
+    /// Returns the assignment for the process that runs the <c>release</c> hook, or null if the hook need not run.
+    /// </summary>
     public static Assignment? For(Assignment assignment) =>
         assignment.Release > 0
         && assignment.Release == assignment.RunVersion

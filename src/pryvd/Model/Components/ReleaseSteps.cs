@@ -1,9 +1,9 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Helpers for release steps, such as database migrations. A release step is a service (part) of a component that runs once, and
-/// that other parts wait for with the condition <c>done</c>. During an update, the step runs first, like the <c>release</c> hook,
-/// while the previous version keeps running.
+/// Helpers for release steps, such as database migrations. A release step is a service that runs once and that other services
+/// wait for (condition <c>done</c>). In an update it runs first, like the <c>release</c> hook, while the old version keeps
+/// running.
 /// </summary>
 public static class ReleaseSteps
 {

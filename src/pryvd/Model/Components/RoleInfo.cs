@@ -8,8 +8,8 @@ namespace Pryvd.Model.Components;
 public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 {
     /// <summary>
-    /// A string that describes the replica's role and its primary. When the string changes, the replica's running process must be
-    /// notified. The string is empty for a follower that has no primary; that follower's process continues unchanged.
+    /// Describes the replica's role and its primary, to detect changes. The running process must be notified when this string
+    /// changes. It is empty for a follower without a primary, whose process is left as it is.
     /// </summary>
     public string Fingerprint
     {
@@ -24,7 +24,7 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
         }
     }
 
-    /// <summary>Returns true if the role that was last passed to the process is follower.</summary>
+    /// <summary>Whether the process was last told that it is a follower replica.</summary>
     public static bool IsFollowing(string? fingerprint) =>
         fingerprint?.StartsWith(InstanceRole.Follower.Word(), StringComparison.Ordinal) == true;
 

@@ -2,8 +2,7 @@ namespace Pryvd.Model.Components;
 
 /// <summary>Replicated state used to roll back an instance's data with <c>update: { rollback: data }</c>.</summary>
 /// <param name="DataVersion">
-/// The component version that last used the data. Nonzero only while the newly assigned version is not yet allowed to start with
-/// this data.
+/// The version that last used the data. Nonzero only while the new version may not start on that data yet.
 /// </param>
 /// <param name="Copy">The data snapshot from before the last update, or null.</param>
 /// <param name="ReturnTo">The version to roll back to. Nonzero only while the data still has to be rolled back.</param>
@@ -11,7 +10,9 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 {
     public static readonly RollbackData None = new(0, null, 0);
 
-    /// <summary>Whether the data must be copied or restored before the instance may start.</summary>
+    /// <summary>
+    /// Whether the instance must wait before it starts, because its data must first be snapshotted or rolled back.
+    /// </summary>
     public bool BlocksStart => DataVersion > 0 || ReturnTo > 0;
 }
 
@@ -20,15 +21,15 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 /// The node that stores the snapshot. This may differ from the node that currently stores the instance's standby copy.
 /// </param>
 /// <param name="DataVersion">The version that wrote the data.</param>
-/// <param name="FirstVersion">The first version of the component that started after the snapshot.</param>
+/// <param name="FirstVersion">The first component version that ran after the snapshot was taken.</param>
 /// <param name="LastRunVersion">
-/// The latest component version that relies on this snapshot for a rollback. The value changes if the component is updated again.
+/// The newest component version whose rollback would restore this snapshot. Changes if the component is updated again.
 /// </param>
 public sealed record PreUpdateCopy(NodeId Node, long SnapshotTimeMs, long DataVersion, long FirstVersion, long LastRunVersion)
 {
     /// <summary>
-    /// The time at which this snapshot was restored, replacing the data written after the update, or 0. A standby copy that was
-    /// synced before this time still contains the replaced data.
+    /// When this snapshot was restored, or 0 if it was not. A standby copy synced before this time still has the writes that the
+    /// restore discarded.
     /// </summary>
     public long ReturnedMs { get; init; }
 }

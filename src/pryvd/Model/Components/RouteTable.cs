@@ -58,8 +58,8 @@ public static class RouteTable
             return;
         }
 
-        // A node reports its WireGuard key once its private network address is set up. Until then, the node's own proxy keeps
-        // using the node's regular address, so that no request fails while the private network is being enabled.
+        // Until a node has reported its WireGuard key, its private address is not set up. Its own proxy uses the regular address
+        // until then, so that no request fails while the private network is being enabled.
         var address = node.Id == proxyNode && node.NetworkKey.Length == 0 ? node.Host : state.InstanceHostOf(node);
 
         // Use the routes of the instance's assigned spec, which may be older than the component's current spec.

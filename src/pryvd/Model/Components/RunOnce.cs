@@ -20,9 +20,7 @@ public static class RunOnce
             ? spec.Parts.All(AppliesTo)
             : spec.Checks.Any(check => check is { Kind: CheckKind.Process, Path: Once });
 
-    /// <summary>
-    /// Returns true if the instance has completed its current assignment, and no new version or restart was requested since.
-    /// </summary>
+    /// <summary>Returns true if a run-once instance has finished, and no new version or restart was requested since.</summary>
     public static bool IsDone(Assignment assignment, InstanceStatus? status) =>
         status is { State: InstanceState.Stopped, Reason: StatusReason.Done } && MatchesAssignment(assignment, status);
 

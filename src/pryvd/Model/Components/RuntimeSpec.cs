@@ -12,19 +12,19 @@ public static class RuntimeSpec
     /// Returns a fingerprint of the spec's runtime settings. Specs with equal fingerprints start identical processes.
     /// </summary>
     /// <param name="withFiles">
-    /// Whether the fingerprint covers files whose change requires a restart. Until 0.6: nodes of version 0.3 leave these files
-    /// out of the fingerprint, so pass false while the cluster has such nodes.
+    /// Whether to include files whose change requires a restart. Until 0.6: pass false while any node runs version 0.3, which
+    /// leaves them out.
     /// </param>
     public static string Fingerprint(ComponentSpec spec, bool withFiles = false) =>
         SpecJson.Write(
             RuntimeFieldsOf(spec, withFiles) with
             {
-                // Include the health checks of each service (part), because they determine when dependent parts start.
+                // Include each service's health checks, because they decide when dependent services start.
                 Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
                 // The exact number of followers does not affect how the primary is started.
                 Replicas = Math.Min(spec.Replicas, 2),
-                // The data policies 'move' and 'wait' both leave the data folder where it is, so switching between them needs no
-                // restart.
+                // Treat 'home: move' like 'home: wait'. Both leave the data folder where it is, so switching between them needs
+                // no restart.
                 Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
             }
         );
@@ -37,9 +37,9 @@ public static class RuntimeSpec
             // An image is identified by its id, not by its name or source file.
             Artifact = spec.Image is null ? spec.Artifact : null,
             Image = spec.Image is { } image ? image with { Name = "" } : null,
-            // Include only the file settings that require a restart. File contents can be updated while the process runs, but a
-            // container's mount points and writable files are fixed at start. If a file is configured to restart the process, a
-            // change to it is rolled out like an update.
+            // Include only the file settings that need a restart. Contents can change while the process runs, but a container's
+            // mounts and writable files are fixed at start. A file configured to restart the process is included whole, so a
+            // change to it rolls out like an update.
             Files =
             [
                 .. withFiles ? spec.Files.Where(file => file.OnChange == FileChange.Restart) : [],
@@ -62,8 +62,8 @@ public static class RuntimeSpec
         };
 
     /// <summary>
-    /// Returns the fingerprint of the runtime settings of one service (part) of a component. For a container, the fingerprint
-    /// includes the names and addresses of all other parts, because they are passed to the container.
+    /// Returns a hash of the settings with which one service is started. For a container, this includes the names and addresses
+    /// of the instance's other services, because they are passed to the container.
     /// </summary>
     private static string Fingerprint(ComponentSpec spec, ComponentSpec part, bool withFiles) =>
         Fingerprint(spec with { Parts = [part] }, withFiles)
@@ -80,8 +80,8 @@ public static class RuntimeSpec
         );
 
     /// <summary>
-    /// Returns the services (parts) that keep running when an instance is assigned a new spec, each with the spec version in
-    /// which it last changed. See <see cref="Assignment.Unchanged"/>.
+    /// Returns the instance's services that need no restart for the new spec. Each is mapped to the spec version in which it last
+    /// changed. See <see cref="Assignment.Unchanged"/>.
     /// </summary>
     public static IReadOnlyDictionary<string, long> UnchangedParts(
         Assignment assignment,
@@ -108,12 +108,12 @@ public static class RuntimeSpec
     }
 
     /// <summary>
-    /// Returns the version number that identifies the spec's runtime settings. If the component or one of its instances already
-    /// has the same runtime settings, that existing number is reused.
+    /// Returns the version number that stands for the spec's runtime settings, which are the settings that need a restart to
+    /// change. If the component or one of its instances already has the same settings, their number is reused.
     /// </summary>
     /// <param name="before">The current component, or null if it does not exist.</param>
     /// <param name="version">
-    /// The spec's new version number. It is returned if no existing version has the same runtime settings.
+    /// The version number of the new spec. Returned unless an existing version runs its processes with the same settings.
     /// </param>
     public static long VersionOf(
         ComponentSpec spec,

@@ -3,9 +3,9 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Lists the ports on which an instance serves requests, if they cannot be inferred from its health. Normally the list is empty:
-/// a healthy instance serves on all its regular ports, and an unhealthy instance on none. There are two exceptions. An unhealthy
-/// instance may contain a healthy service (part). And during a start-first update, a temporary process serves on spare ports.
+/// The ports on which an instance serves requests. Normally empty, because a healthy instance serves on all its ports and an
+/// unhealthy one on none. The list is needed in two cases: an unhealthy instance still has a healthy service, or a temporary
+/// process serves on spare ports during an update.
 /// </summary>
 /// <param name="Text">The serialized form: NAME=NUMBER pairs, sorted by name and separated by commas.</param>
 public sealed record ServedPorts(string Text)

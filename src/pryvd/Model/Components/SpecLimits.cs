@@ -1,15 +1,15 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The size limits of a single spec. They may change only with a new cluster version, because all nodes must reject the same
-/// commands.
+/// The size limits of one component spec. All nodes must reject the same commands, so the limits may change only with a new
+/// cluster version.
 /// </summary>
 public static class SpecLimits
 {
     /// <summary>Maximum size of a spec's canonical JSON, in UTF-8 bytes.</summary>
     public const int Bytes = 64 << 10;
 
-    /// <summary>Maximum size of the canonical JSON of a component that has several services (parts).</summary>
+    /// <summary>Maximum size in bytes of a component's JSON if the component has several services.</summary>
     public const int BytesWithParts = 1 << 20;
 
     public const int NameCharacters = 63;
@@ -38,7 +38,7 @@ public static class SpecLimits
 
     public const int Parts = 64;
 
-    /// <summary>Maximum number of processes that one service (part) may run in an instance.</summary>
+    /// <summary>Maximum number of processes per service in one instance.</summary>
     public const int PartCount = 50;
 
     public const int Ports = 1_024;

@@ -29,8 +29,8 @@ public enum HomePolicy
     Move,
 
     /// <summary>
-    /// If the node has been dead long enough to be presumed lost, the instance fails over to the standby copy of its data on
-    /// another node. If a running node is drained, the instance moves as with <see cref="Move"/>.
+    /// If the node has been dead long enough, the instance restarts from its standby copy on another node. If the node is
+    /// drained, the instance moves as with <see cref="Move"/>.
     /// </summary>
     Standby,
 }
@@ -79,7 +79,7 @@ public sealed record PrepareStep(IReadOnlyList<string> Command, int TimeoutMs);
 /// <param name="Fixed">1 to 65535, or null if the cluster assigns a number that is unique on the node.</param>
 public sealed record PortSpec(string Name, int? Fixed)
 {
-    /// <summary>The name of the component's service (part) that owns the port, or empty if the component has no parts.</summary>
+    /// <summary>The service that owns the port, or empty if the component is not split into services.</summary>
     public string Part { get; init; } = "";
 
     /// <summary>
@@ -130,17 +130,19 @@ public enum PortProtocol
     Both,
 }
 
-/// <summary>The stage that one service (part) of a component must reach before a dependent service starts.</summary>
+/// <summary>The state that a service must reach before a service that depends on it may start.</summary>
 public enum PartStage
 {
     Running,
     Healthy,
 
-    /// <summary>The service (part) has exited with code 0.</summary>
+    /// <summary>The program has exited with code 0.</summary>
     Done,
 }
 
-/// <summary>The networks that a service (part) can use instead of the network that its instance's containers share.</summary>
+/// <summary>
+/// Special values for a container's 'network' setting. By default, all containers of an instance share one network.
+/// </summary>
 public static class PartNetwork
 {
     public const string Node = "node";

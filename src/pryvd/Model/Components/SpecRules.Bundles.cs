@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Validation of bundles.</summary>
+/// <summary>Validates the folders and files that are uploaded with a component (the 'bundles' key).</summary>
 public static partial class SpecRules
 {
     private static IEnumerable<SpecError> Bundles(ComponentSpec spec)

@@ -5,9 +5,7 @@ public static partial class SpecRules
 {
     private const int MaxAddressLength = 45;
 
-    /// <summary>
-    /// Name of the folder that holds the data folders that belong to a single service (part) and are not shared with other parts.
-    /// </summary>
+    /// <summary>Name of the parent folder for data that belongs to only one of an instance's services.</summary>
     public const string PrivateFolders = "parts";
 
     private static IReadOnlyList<SpecError> ValidateWithParts(ComponentSpec spec, bool hasVars) =>
@@ -208,13 +206,12 @@ public static partial class SpecRules
         && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
-    /// Returns true if a data path in the container needs its own mount from the instance's data folder. No mount is needed if
-    /// the path lies inside another data path and no separate folder is named for it. Its files are then stored in the outer
-    /// path's folder.
+    /// Returns true if a data path in the container needs its own mount. It needs none if it lies inside another data path and
+    /// has no folder name of its own. Its files are then stored in the outer path's folder.
     /// </summary>
     /// <param name="path">The path in the container.</param>
-    /// <param name="all">All data paths.</param>
-    /// <param name="folders">Folder names by path.</param>
+    /// <param name="all">All container paths that are declared as data.</param>
+    /// <param name="folders">Maps container paths to the names of their data folders.</param>
     public static bool IsMount(string path, IEnumerable<string> all, IReadOnlyDictionary<string, string> folders) =>
         folders.ContainsKey(path) || !all.Any(other => path.StartsWith(other + "/", StringComparison.Ordinal));
 
@@ -338,8 +335,7 @@ public static partial class SpecRules
             ) > 0
         )
         {
-            // Each iteration removes the services (parts) whose dependencies have all been removed. Any that remain are blocked
-            // by a cycle.
+            // Each iteration removes the services that have no dependencies left. Those that remain are blocked by a cycle.
         }
 
         return remaining.FirstOrDefault()?.Name;

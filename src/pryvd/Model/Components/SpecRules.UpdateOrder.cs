@@ -4,9 +4,7 @@ namespace Pryvd.Model.Components;
 public static partial class SpecRules
 {
     /// <summary>Returns why the process cannot use the start-first update order, or null if it can.</summary>
-    /// <param name="process">
-    /// The spec of one service (part) of the component, or the component's own spec if it has no parts.
-    /// </param>
+    /// <param name="process">The spec of one service, or of the whole component if it has only one program.</param>
     public static string? FindStartFirstObstacle(ComponentSpec spec, ComponentSpec process)
     {
         var standIn = StandIns.NameOf(spec.Parts.Count > 0 ? process.Name : "");

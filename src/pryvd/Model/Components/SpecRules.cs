@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Validates a spec's limits, internal references and requirements. The component file parser shows all errors with their
-/// positions. The Raft command that stores a spec reports only the first error, and saves that message in its reply.
+/// Validates a spec's limits, internal references and requirements. The file parser shows all errors with their positions. The
+/// Raft command that stores a spec saves only the first error in its reply.
 /// </summary>
 public static partial class SpecRules
 {
@@ -63,7 +63,6 @@ public static partial class SpecRules
         );
 
     /// <summary>Returns all validation errors, in the order of the component file's keys.</summary>
-    /// <param name="spec">The spec to validate.</param>
     /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. Until 0.6: nodes of version 0.1
     /// reject such references.</param>
     public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) =>

@@ -6,9 +6,10 @@ namespace Pryvd.Model.Components;
 /// <summary>Determines which version of the Raft command set nodes must support in order to read a component spec.</summary>
 public static class SpecVersions
 {
-    /// <summary>Returns the lowest version of the Raft command set that supports the spec.</summary>
-    /// <param name="specJson">The spec as JSON. An unreadable spec needs no particular version, and is rejected when it is
-    /// applied.</param>
+    /// <summary>Returns the lowest cluster version that supports the spec.</summary>
+    /// <param name="specJson">
+    /// The spec as JSON. For invalid JSON no minimum version is required, because the spec is rejected later anyway.
+    /// </param>
     /// <param name="newest">The newest version that this build supports.</param>
     public static uint RequiredVersion(string specJson, uint newest)
     {

@@ -4,9 +4,9 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Supports running one service (part) of a component on several nodes (<see cref="ComponentSpec.Nodes"/>). The component's
-/// single instance runs all parts and stores all data. The additional copies of a part are instances of a generated component,
-/// such as <c>shop.web</c>, which stores no data. Changing the number of nodes therefore moves no data and restarts nothing.
+/// Runs one service of a component on several nodes (<see cref="ComponentSpec.Nodes"/>). The component's single instance still
+/// runs all services and stores all data. The extra copies of the service belong to a generated component without data, such as
+/// <c>shop.web</c>. Changing the number of nodes therefore moves no data and restarts nothing.
 /// </summary>
 public static class SpreadParts
 {
@@ -18,8 +18,8 @@ public static class SpreadParts
     public static string NameOf(string owner, string part) => $"{owner}.{part}";
 
     /// <summary>
-    /// Returns the specs of the generated components that run a component's services (parts) on additional nodes. Returns none
-    /// for a clone, because a clone runs on one node only.
+    /// Returns the specs of the generated components, such as 'shop.web', that run services on extra nodes. A clone has none,
+    /// because it runs on one node only.
     /// </summary>
     public static IEnumerable<ComponentSpec> Derive(ComponentSpec owner) =>
         owner.Parts.Where(part => part.Nodes > 1 && owner.Cloned is null).Select(part => Derive(owner, part));
@@ -44,15 +44,15 @@ public static class SpreadParts
             Spread = owner.Spread,
             Priority = owner.Priority,
 
-            // The copies of a service (part) on additional nodes need no canary or verification check, because the original
-            // component's instance has already tested the version.
+            // This component only runs extra copies of one of the owner's services. The owner has already tested the version, so
+            // skip the canary and the verification.
             Update = owner.Update is { } update ? update with { Canary = 0, Verify = null, RollsBackData = false } : null,
         };
     }
 
     /// <summary>
-    /// Returns the components that were generated to run a component's services (parts) on additional nodes, including those that
-    /// are being deleted.
+    /// Returns the generated components, such as 'shop.web', that run this component's services on extra nodes. Includes those
+    /// being deleted.
     /// </summary>
     public static IEnumerable<Component> DerivedFrom(this ComponentTables running, string owner) =>
         _byOwner.GetValue(running.Components, all =>
@@ -60,23 +60,22 @@ public static class SpreadParts
         )[owner];
 
     /// <summary>
-    /// Returns a component together with the components generated to run its services (parts) on additional nodes. Operators see
-    /// them all as one component.
+    /// Returns a component plus the helper components that were generated to run some of its programs on additional nodes.
+    /// Operators see them all as one component.
     /// </summary>
     public static IEnumerable<Component> WithDerived(this ComponentTables running, Component owner) =>
         running.DerivedFrom(owner.Name).Prepend(owner);
 
     /// <summary>
-    /// If the named component was generated to run a service (part) of another component on additional nodes, returns the name of
-    /// that other component. Any other name is returned unchanged.
+    /// For a generated component such as 'shop.web', returns the component it was generated from ('shop'). Other names are
+    /// returned unchanged.
     /// </summary>
     public static string OwnerOrSelf(this ComponentTables running, string component) =>
         running.Components.GetValueOrDefault(component)?.Spec.Owner is { Length: > 0 } owner ? owner : component;
 
     /// <summary>
-    /// Removes the fixed port number from the copies of a service (part) that run on additional nodes. Only the original instance
-    /// publishes that number. If the copies also used it, the port conflict would prevent the original instance from moving or
-    /// failing over to their nodes.
+    /// Removes the fixed port number from the extra copies of a service that run on other nodes. Only the original instance uses
+    /// that number. Otherwise a port conflict would stop the original from moving or failing over to those nodes.
     /// </summary>
     private static PortSpec WithoutNodeNumber(PortSpec port) =>
         new(port.Name, Fixed: null)

@@ -3,15 +3,14 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives the assignments of stand-ins. A stand-in is a temporary process of the new version. It starts beside the old process,
-/// listens on spare ports, and serves the routes while the old process is replaced. The regular process therefore keeps its name,
-/// its address and its port numbers, including fixed ones.
+/// Plans the temporary processes (stand-ins) that serve requests during an update. A stand-in runs the new version on spare ports
+/// while the regular process restarts. The regular process can thus keep its name, address and port numbers, even fixed ones.
 /// </summary>
 public static class StandIns
 {
     /// <summary>
-    /// The name suffix of the temporary processes (stand-ins) that serve requests during start-first updates. If the instance has
-    /// only one service, the suffix alone is the name of the temporary process.
+    /// Name suffix of a temporary process that serves requests during an update. If the instance has only one service, this is
+    /// the whole name.
     /// </summary>
     public const string Name = "stand-in";
 
@@ -26,11 +25,11 @@ public static class StandIns
     /// </summary>
     public const int MaxFinishMs = 30_000;
 
-    // The suffix that turns a port name into the name of the spare port used during a start-first update. Regular port names
-    // cannot contain a slash, so the names never collide.
+    // Appended to a port name to name the extra port that an update needs when it starts the new process before stopping the old
+    // one. Normal port names cannot contain a slash, so the names never collide.
     private const string SpareSuffix = "/spare";
 
-    // Caches the derived assignments, so that callers can detect changes by reference equality.
+    // Caches the results, so that callers can detect a change by comparing references.
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _cache = [];
 
     /// <summary>
@@ -41,15 +40,16 @@ public static class StandIns
         OwnersIn(assignment.Spec).Any() ? _cache.GetValue(assignment, Create) : [];
 
     /// <summary>
-    /// Returns the names of the component's services (parts) that use the start-first update order. For a component without
-    /// parts, the name is empty.
+    /// Returns the names of the services whose new version starts before the old one stops. A component with a single program
+    /// uses the empty name.
     /// </summary>
     public static IEnumerable<string> OwnersIn(ComponentSpec spec) =>
         spec.ProcessSpecs.Where(process => process.StartsFirst).Select(process => spec.Parts.Count > 0 ? process.Name : "");
 
     /// <summary>
-    /// Returns the maximum time that a start-first update waits before it starts the permanent process of the new version. This
-    /// is the time needed to observe the temporary process's health, reload the proxies and finish open requests.
+    /// In a start-first update, a temporary process serves requests while the old process is replaced. Returns the longest wait
+    /// before the new permanent process starts. The wait covers watching the temporary process's health, reloading the proxies
+    /// and finishing open requests.
     /// </summary>
     public static int MaxHandoverMs(ComponentSpec spec) =>
         OwnersIn(spec).Any() ? spec.EffectiveUpdatePolicy.HealthyForMs + ProxyReloadMs + MaxFinishMs : 0;
@@ -57,8 +57,8 @@ public static class StandIns
     public static string NameOf(string part) => part.Length == 0 ? Name : $"{part}.{Name}";
 
     /// <summary>
-    /// Maps the name of a temporary process in a start-first update to the name of the service (part) that it stands in for. Any
-    /// other name is returned unchanged.
+    /// Given the name of a temporary process that serves requests during an update, returns the name of the service it replaces.
+    /// Other names are returned unchanged.
     /// </summary>
     public static string OwnerOf(string name)
     {
@@ -73,7 +73,8 @@ public static class StandIns
     public static InstanceId IdOf(InstanceId owner) => owner with { Part = NameOf(owner.Part) };
 
     /// <summary>
-    /// Returns all ports that need a number on the node: the spec's ports, plus the spare ports used during start-first updates.
+    /// Returns all ports that need a port number on the node. This includes the extra ports that are used while the old and new
+    /// version run side by side during an update.
     /// </summary>
     public static IReadOnlyList<PortSpec> WithSparePorts(ComponentSpec spec)
     {
@@ -88,7 +89,7 @@ public static class StandIns
         return [.. spec.Ports, .. spare];
     }
 
-    /// <summary>Returns the assigned port numbers without the spare ports used during start-first updates.</summary>
+    /// <summary>Returns the assigned port numbers, without the spare ports for running two versions side by side.</summary>
     public static IReadOnlyDictionary<string, int> RegularPorts(IEnumerable<KeyValuePair<string, int>> all) =>
         Sorted(all.Where(port => !IsSpare(port.Key)));
 

@@ -12,20 +12,17 @@ public sealed record StandbyCopy(long SnapshotTimeMs, int PausedMs, string Error
     public bool IsComplete => SnapshotTimeMs > 0;
 
     /// <summary>
-    /// Identifies which write history of the instance's data the standby copy contains. This is the value of
-    /// <see cref="Copies.DataHistory.Lineage"/> at the time of the sync.
+    /// The value of <see cref="Copies.DataHistory.Lineage"/> when this copy was synced. If the current value differs, the
+    /// instance's data has since been replaced, for example by a restore.
     /// </summary>
     public long Lineage { get; init; }
 
     /// <summary>
-    /// Identifies the choice of standby node under which the copy was synced. This is the value of
-    /// <see cref="Copies.DataHistory.StandbyTerm"/> at the time of the sync.
+    /// The log index at which the standby node was chosen, as of this copy's sync (<see cref="Copies.DataHistory.StandbyTerm"/>).
     /// </summary>
     public long Term { get; init; }
 
-    /// <summary>
-    /// Cluster time of the oldest snapshot that the standby node keeps from earlier syncs, or 0 if there is none.
-    /// </summary>
+    /// <summary>Cluster time of the oldest retained snapshot of the standby copy, or 0 if there is none.</summary>
     public long HistoryMs { get; init; }
 
     /// <summary>The data snapshot taken before an update, or null.</summary>

@@ -17,11 +17,12 @@ public enum StatusReason
     ChecksAwaited,
 
     /// <summary>
-    /// Variables or files that the instance reads only at startup have changed. The leader restarts such instances one at a time.
+    /// The instance needs a restart, because variables or files that it reads only at startup have changed. The leader restarts
+    /// such instances one at a time.
     /// </summary>
     RestartAwaited,
 
-    /// <summary>The instance keeps running while the files of its new version are rendered.</summary>
+    /// <summary>The instance keeps running while the configuration files for its new version are rendered.</summary>
     FilesAwaited,
 
     /// <summary>
@@ -53,8 +54,8 @@ public enum StatusReason
     CannotRestart,
 
     /// <summary>
-    /// The instance's data was restored from an older copy. The instance is now deleting the data of users who were removed after
-    /// that copy was made, and does not serve requests yet.
+    /// The instance was restored from an older copy, and is deleting the data of users who were removed since. It does not serve
+    /// requests yet.
     /// </summary>
     DeletingRemovedUsers,
 
@@ -64,6 +65,6 @@ public enum StatusReason
     /// <summary>The instance keeps its previous configuration, because the reload after a change of its files failed.</summary>
     ReloadFailed,
 
-    /// <summary>The instance cannot start, because a take-over has not finished copying its data.</summary>
+    /// <summary>The instance cannot start until its data has been copied from the compose project that it replaces.</summary>
     AwaitingTakeOver,
 }

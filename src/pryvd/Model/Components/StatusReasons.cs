@@ -6,14 +6,10 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class StatusReasons
 {
-    /// <summary>
-    /// Status text that is placed between the name of a file that could not be rendered and the cause of the error.
-    /// </summary>
+    /// <summary>The middle of a status message. It follows the file name and precedes the cause of the error.</summary>
     public const string PreviousFileInUse = "could not be rendered, so the previous file is still in use";
 
-    /// <summary>
-    /// Status text that is placed between the description of a failed reload action and the cause of the error.
-    /// </summary>
+    /// <summary>The middle of the status text for a failed reload, between the action that failed and the error.</summary>
     public const string AfterFilesChanged = "after the instance's files changed";
 
     public const string TemplateRefused = "its template exceeds a limit: ";
@@ -26,10 +22,13 @@ public static class StatusReasons
 
     public const string HasRemovedUsers = "the data of removed users must be deleted first, which failed: ";
 
-    /// <summary>Status text that follows the number of a new version that has failed.</summary>
+    /// <summary>The end of the status text for a new version that has failed.</summary>
     public const string FailedPermanently = "failed and is not retried";
 
-    /// <summary>Message fragment that goes between the port number and the name of the process that uses the port.</summary>
+    /// <summary>
+    /// The middle of the "port is taken" message. The port number comes before it, and the name of the process that uses the port
+    /// comes after it.
+    /// </summary>
     public const string PortTaken = "was assigned by the cluster, but is in use by";
 
     public const string AwaitingTakeOver = "'pryvd component take-over' is still copying the data, or has failed";

@@ -1,18 +1,20 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Chooses whether compose services are updated start-first or stop-first, and finds updates that would leave a host name without
-/// a healthy instance.
+/// Chooses whether an update starts a compose service's new container before stopping the old one. Also finds updates that would
+/// leave a host name without a healthy instance.
 /// </summary>
 public static class UpdateOrders
 {
     /// <summary>
-    /// Sets the start-first update order for compose services that have a route and write no data. An existing stop-first service
-    /// keeps its order, because it may not tolerate two processes running at once.
+    /// Makes compose services that have a route and write no data start their new version before the old one stops. An existing
+    /// service that stops first is left as it is, because it may not tolerate two processes at once.
     /// </summary>
     /// <param name="current">The spec stored in the cluster, or null for a new project.</param>
-    /// <param name="isSupported">Whether all nodes support the update order setting. If not, all services are replaced
-    /// stop-first.</param>
+    /// <param name="isSupported">
+    /// Whether all nodes support the 'update_order' setting. If not, each service's old process is stopped before its new one
+    /// starts.
+    /// </param>
     public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current, bool isSupported)
     {
         return spec.Parts.Count == 0 ? WithOrder(spec) : spec with { Parts = [.. spec.Parts.Select(WithOrder)] };

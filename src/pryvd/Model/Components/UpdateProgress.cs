@@ -6,7 +6,7 @@ namespace Pryvd.Model.Components;
 /// <summary>The phase of an update or restart of a whole component.</summary>
 public enum UpdatePhase
 {
-    /// <summary>No update or restart needs to be reported.</summary>
+    /// <summary>No update or restart is in progress.</summary>
     None,
     Updating,
 
@@ -22,8 +22,8 @@ public enum UpdatePhase
 }
 
 /// <summary>
-/// The phase of a component's update or restart, with an explanation, as shown by the CLI, the dashboard and the metrics. Every
-/// node can compute the phase from the replicated state, using the planner's rules.
+/// The phase of a component's update or restart, with an explanation. Shown in the CLI, the dashboard and the metrics. Any node
+/// can compute it from the cluster state.
 /// </summary>
 public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
 {
@@ -110,8 +110,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     }
 
     /// <summary>
-    /// Returns why an operator must intervene before the instance's data can be copied or rolled back, or null if no intervention
-    /// is needed.
+    /// Returns why the instance's data cannot be copied or rolled back without an operator's help, or null if it can.
     /// </summary>
     private static string? DataObstacle(ClusterState state, Component component, Assignment assignment)
     {
@@ -187,8 +186,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
         subset
             .Select(assignment =>
-                // Ignore a status that reports a failed update if the instance has since been assigned the version that it is
-                // already running.
+                // Ignore a status that says the update failed, if the instance has since been assigned the version that it still
+                // runs.
                 running.StatusOf(assignment)
                     is { } status
                 && (status.Reason == StatusReason.GivenUp)

@@ -1,11 +1,9 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>The stage of the update to a component's current version.</summary>
+/// <summary>How far the rollout of a component's current version has progressed.</summary>
 public enum UpdateStage
 {
-    /// <summary>
-    /// The update is finished, or is not monitored by an update policy. A failure halts the update until an operator intervenes.
-    /// </summary>
+    /// <summary>The update is finished, or has no update policy. A failure then halts it until an operator intervenes.</summary>
     None,
 
     /// <summary>The canary instances run the new version while the others wait.</summary>
@@ -55,7 +53,7 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     /// <param name="previous">The component before the change, or null if the component is new.</param>
     /// <param name="item">The component with its new spec and version.</param>
     /// <param name="isRollback">True if a rollback restores the spec of a previous version.</param>
-    /// <param name="byDefault">Whether the default update policy applies if the component file defines none.</param>
+    /// <param name="byDefault">Whether to use the default update policy if the component file has none.</param>
     public static UpdateState Start(Component? previous, Component item, bool isRollback, bool byDefault = true)
     {
         var isPaused = previous?.Update.IsPaused ?? false;

@@ -7,13 +7,13 @@ namespace Pryvd.Model.Copies;
 public static partial class CopyPolicy
 {
     /// <summary>
-    /// The separator between the instance id and the time in the folder name of a snapshot from an earlier standby sync.
+    /// In the folder name of an older standby snapshot, this text separates the instance id from the timestamp.
     /// </summary>
     public const string HistorySuffix = ".history-";
 
     /// <summary>
-    /// This many of the most recent standby snapshots are all kept. Of the older snapshots, at most one per minute is kept. This
-    /// limits the size of the snapshot history when standbys are synced frequently.
+    /// The newest snapshots of a standby copy are all kept, up to this number. Older ones are thinned to one per minute, so that
+    /// frequent syncs do not fill the disk.
     /// </summary>
     private const int MaxDenseRounds = 120;
 
@@ -22,11 +22,11 @@ public static partial class CopyPolicy
     private const long MaxHistoryFreeBytes = 20L << 30;
 
     /// <summary>
-    /// While disk space is low, each cleanup deletes this fraction (1/N) of the history snapshots, oldest first.
+    /// When disk space is low, each cleanup deletes the oldest tenth of the snapshots kept from earlier standby syncs.
     /// </summary>
     private const int ShortageDivisor = 10;
 
-    /// <summary>Returns how long snapshots of earlier standby syncs are kept, in milliseconds, or 0 if none are kept.</summary>
+    /// <summary>Returns how long older snapshots of a standby copy are kept, in milliseconds, or 0 if none are kept.</summary>
     public static long HistoryMs(ClusterState state) => SettingRule.StandbyHistoryHours.Read(state.Vars) * MsPerHour;
 
     /// <summary>
@@ -37,8 +37,7 @@ public static partial class CopyPolicy
         freeBytes < Math.Clamp(totalBytes / 10, MinHistoryFreeBytes, MaxHistoryFreeBytes);
 
     /// <summary>
-    /// Returns the data copies with an expiry time set on each history snapshot. A snapshot's expiry depends on the snapshots
-    /// taken before and after it.
+    /// Sets the expiry time of each old snapshot in the list. The expiry depends on the snapshots taken before and after it.
     /// </summary>
     public static IReadOnlyList<DataCopy> WithHistoryExpiry(IReadOnlyList<DataCopy> copies, ClusterState state)
     {
@@ -66,9 +65,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns the expiry time of a snapshot of an earlier standby sync. The newest snapshot and the first snapshot of each hour
-    /// are kept for the whole retention period. Any other snapshot is kept for up to an hour after the next one was taken,
-    /// because it is needed to restore to a time between the two.
+    /// Returns when an older standby snapshot expires. The newest snapshot and the first one of each hour are kept for the whole
+    /// retention period. Any other snapshot is kept for up to an hour after the next one, so that data can be restored to a time
+    /// between the two.
     /// </summary>
     private static long HistoryExpiry(List<DataCopy> oldestFirst, int index, long historyMs)
     {
@@ -84,7 +83,7 @@ public static partial class CopyPolicy
         return Math.Min(timeMs + historyMs, isDense || IsFirstOf(MsPerMinute) ? nextMs + MsPerHour : nextMs);
     }
 
-    /// <summary>Returns the history snapshots on one node that are due for deletion.</summary>
+    /// <summary>Returns the older standby snapshots on one node that are due for deletion.</summary>
     private static IEnumerable<DataCopy> ObsoleteHistory(
         IReadOnlyList<DataCopy> copies,
         RetentionContext context,
@@ -105,9 +104,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns the history snapshots of one instance that may be deleted. None may be deleted during a restore or clone job,
-    /// because the job may be reading any of them. The newest snapshot is kept if it may be the last good copy of a failed
-    /// instance.
+    /// Returns the old snapshots of an instance that may be deleted. Returns none while a restore or clone job may be reading
+    /// them. Keeps the newest if it may be a failed instance's last good copy.
     /// </summary>
     private static IEnumerable<DataCopy> DeletableHistory(
         List<DataCopy> oldestFirst,
@@ -126,8 +124,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if a history snapshot has expired. A snapshot that expired while the node was down, or because the clock
-    /// jumped, is kept for one more hour.
+    /// Returns true if an old snapshot has expired. One that expired while the node was down, or through a clock jump, is kept
+    /// for one more hour.
     /// </summary>
     private static bool HasHistoryExpired(long expiresMs, RetentionContext context)
     {

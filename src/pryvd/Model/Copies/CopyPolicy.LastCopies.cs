@@ -4,15 +4,13 @@ namespace Pryvd.Model.Copies;
 
 public enum LastCopyKind
 {
-    /// <summary>The standby copy of the data of an instance whose own data folder is unavailable.</summary>
+    /// <summary>A standby copy, while the instance's own data folder is unavailable.</summary>
     Standby,
 
-    /// <summary>The data of a follower replica whose primary and other followers are unavailable.</summary>
+    /// <summary>The data of a follower replica, when all other replicas are unavailable.</summary>
     Replica,
 
-    /// <summary>
-    /// An old data folder left by an earlier operation, while the instance's current data folder is unavailable.
-    /// </summary>
+    /// <summary>An old data folder from an earlier operation, when the instance's current data is unavailable.</summary>
     Retired,
 
     /// <summary>The data of an instance that was removed by scaling down.</summary>
@@ -23,8 +21,8 @@ public enum LastCopyKind
 }
 
 /// <summary>
-/// The only or the newest copy of an instance's data that is still available, such as a standby copy. This type never describes
-/// the data folder that an assigned instance currently uses.
+/// The only or newest remaining copy of an instance's data, such as a standby copy. It is never the data folder that the instance
+/// currently uses.
 /// </summary>
 public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
 {
@@ -66,8 +64,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns the copies of instance data on a node that are the last ones remaining in the cluster. The result is checked
-    /// against the folders that actually exist, and includes folders left by earlier operations.
+    /// Returns the data copies on a node that exist nowhere else in the cluster. Considers only folders that really exist,
+    /// including those left by earlier operations.
     /// </summary>
     /// <param name="catalog">
     /// The data copies on all nodes that responded. The node being examined must be among those nodes.
@@ -91,9 +89,9 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the node may be removed only with an explicit flag, because it stores this last copy of an instance's
-    /// data. In two cases the operator gets only a warning: if the node is unresponsive, so that its data cannot be transferred
-    /// anyway, or if the component was deleted.
+    /// Returns true if removing the node requires an explicit flag, because it stores the last copy of an instance's data.
+    /// Returns false if the component was deleted, or if the node is unresponsive and its data cannot be saved anyway. The
+    /// operator then gets only a warning.
     /// </summary>
     public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
         IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;

@@ -7,31 +7,30 @@ public enum StandbyVerdict
 {
     Allowed,
 
-    /// <summary>No standby sync has completed yet.</summary>
+    /// <summary>The standby copy has never been completely synced.</summary>
     Incomplete,
 
-    /// <summary>The standby was synced before the instance's data was replaced.</summary>
+    /// <summary>The standby copy is from before the instance's data was replaced, for example by a restore.</summary>
     Replaced,
 
     /// <summary>Standby syncs have failed for so long that a failover would lose more data than the operator expects.</summary>
     TooOld,
 
     /// <summary>
-    /// The instance's node was restored from an older disk image, but the data in that image may still be newer than the standby
-    /// copy.
+    /// The standby copy may be older than the instance's own data, even though that data comes from a restored disk image.
     /// </summary>
     OlderThanHome,
 }
 
-/// <summary>The rules for which copy of its data an instance may start from, and for which copies may be overwritten.</summary>
+/// <summary>Decides which copy of its data an instance may start from, and which copies may be overwritten.</summary>
 public static partial class CopyPolicy
 {
     private const long DefaultMaxStandbyAgeMs = 3_600_000;
     private const long MaxMissedRounds = 3;
 
     /// <summary>
-    /// Returns true if a data folder is the instance's current one and not an outdated copy. The decision uses the job id and
-    /// generation recorded in the folder's marker file.
+    /// Returns true if the instance may start from a data folder, false if the folder is an outdated copy. The job id and
+    /// generation are read from the folder's marker file.
     /// </summary>
     public static bool MayStartFromHome(Assignment assignment, long job, long generation) =>
         job >= assignment.HomeJob && generation >= assignment.HomeFrom;
@@ -67,16 +66,15 @@ public static partial class CopyPolicy
         standbyNode.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>
-    /// Returns true if the standby copy is complete and still valid. The copy becomes invalid if, after its last sync, the
-    /// instance's data is replaced or the instance's standby node is chosen anew.
+    /// Returns true if the standby copy is complete and still valid. Replacing the instance's data or choosing its standby node
+    /// again invalidates the copy until the next sync.
     /// </summary>
     public static bool IsCurrent(Assignment assignment, StandbyCopy? copy) =>
         copy is { IsComplete: true } && copy.Lineage == assignment.History.Lineage && copy.Term == assignment.History.StandbyTerm;
 
     /// <summary>
-    /// Returns true if a sync may overwrite the standby on the given node. The caller must also check the instance's data folder
-    /// with <see cref="MayStartFromHome"/>. The sending node must have confirmed that its disk was not restored from an older
-    /// image. Otherwise its old data could overwrite a newer standby.
+    /// Returns true if a sync may overwrite the standby copy on the given node. The sender must know that its disk is not an old
+    /// image, or it could overwrite newer data. The caller must also check the data folder with <see cref="MayStartFromHome"/>.
     /// </summary>
     public static bool MayOverwriteStandby(Assignment assignment, NodeId standbyNode, bool isDiskVerified) =>
         isDiskVerified && assignment.Standby == standbyNode;
@@ -103,8 +101,8 @@ public static partial class CopyPolicy
     /// from an older disk image.
     /// </summary>
     /// <param name="homesMs">
-    /// The time, recorded on the node's disk, at which its instance data was last in use. Every standby sync updates this time
-    /// before the sync counts as complete.
+    /// When the node last used its instance data, as recorded on its disk. Every standby sync updates this time before it
+    /// completes.
     /// </param>
     public static bool ProvesOldDisk(ClusterState state, NodeId node, InstanceId instance, long homesMs, long standbyMs)
     {
@@ -128,11 +126,12 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the instance must not start from data that was restored from an older disk image, because newer or
-    /// different data may exist elsewhere.
+    /// After a node's disk was restored from an older image, decides whether an instance's data on that disk is unsafe to use.
+    /// True if newer or different data may exist elsewhere.
     /// </summary>
-    /// <param name="standbyMs">Snapshot time of the instance's standby. Null if unknown, in which case the standby may be
-    /// newer.</param>
+    /// <param name="standbyMs">
+    /// When the instance's standby copy was taken. Null if unknown, in which case it may be newer than the disk.
+    /// </param>
     public static bool IsOutdated(ClusterState state, Assignment assignment, OldDisk disk, long? standbyMs)
     {
         var isStandbyNewer =
@@ -148,8 +147,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if a removed instance's data is outdated because it was restored from an old disk image. The instance's
-    /// standby copy or replicas may contain writes up to the time of the removal.
+    /// Returns true if a removed instance's data came from an old disk image and is outdated. Its standby copy or replicas may
+    /// have newer writes, up to the time of the removal.
     /// </summary>
     public static bool IsOutdated(ClusterState state, OrphanedHome orphaned, OldDisk disk)
     {
@@ -165,9 +164,7 @@ public static partial class CopyPolicy
     public static bool HasSurvivingCopy(ClusterState state, OrphanedHome orphaned) =>
         orphaned.From > 0 || IsMember(state, orphaned.Standby) || LastBackupMs(state, orphaned.Instance) > 0;
 
-    /// <summary>
-    /// Returns true if the instance's data folder is unreachable or lost, so that only standbys and other copies may remain.
-    /// </summary>
+    /// <summary>Returns true if the instance's data folder is unreachable or lost, so that at most copies of it remain.</summary>
     public static bool IsHomeUnavailable(ClusterState state, Assignment assignment) =>
         !IsAnswering(state, assignment.Node) || HasLostHome(state, assignment);
 

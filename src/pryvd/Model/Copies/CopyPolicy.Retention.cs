@@ -4,17 +4,13 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Copies;
 
-/// <summary>Decides when copies of instance data are set aside for later deletion (retired) and when they are deleted.</summary>
+/// <summary>Decides when unused copies of instance data are set aside, and when they are finally deleted.</summary>
 public static partial class CopyPolicy
 {
-    /// <summary>
-    /// How long a data folder that is no longer in use (retired) is kept, unless a job or a setting overrides the duration.
-    /// </summary>
+    /// <summary>How long an unused data folder is kept, unless a job or a setting says otherwise.</summary>
     public const long DefaultRetentionMs = LostHome.DefaultRetentionMs;
 
-    /// <summary>
-    /// The separator between the instance id and the job id in the name of a data folder that is no longer in use (retired).
-    /// </summary>
+    /// <summary>The separator in the name of an old data folder: INSTANCE.moved-JOB.</summary>
     public const string RetiredSuffix = ".moved-";
 
     /// <summary>Minimum time for which a data copy is retained after it was last needed.</summary>
@@ -27,16 +23,16 @@ public static partial class CopyPolicy
     private const string RestoreKind = "restore";
 
     /// <summary>
-    /// Returns a decision for each data copy that must be set aside (retired), given a new expiry time or reason, or deleted.
-    /// Deleting is safe only if the cluster state is up to date.
+    /// Decides which data copies to set aside, to delete, or to give a new expiry time or reason. Deleting is safe only if the
+    /// cluster state is up to date.
     /// </summary>
     /// <param name="copies">All data copies on one node.</param>
     /// <param name="runningSinceMs">
-    /// The time since which the node has been running without a clock jump. A data copy that expired before this time is kept for
-    /// one more day, because the outage may have destroyed the instance's current data.
+    /// Since when the node has run without a clock jump. A copy that expired before then is kept one more day, because the outage
+    /// may have destroyed the instance's current data.
     /// </param>
     /// <param name="isDiskShort">
-    /// Whether disk space is so low that history snapshots must be deleted; see <see cref="IsShortForHistory"/>.
+    /// Whether disk space is so low that older standby snapshots must be deleted; see <see cref="IsShortForHistory"/>.
     /// </param>
     public static IReadOnlyList<RetentionDecision> PlanRetention(
         IReadOnlyList<DataCopy> copies,
@@ -66,21 +62,24 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Returns true if the instance that owns this data copy now runs on another node. If this machine was removed from the
-    /// cluster, it may then delete the copy after a waiting period.
+    /// Whether the instance that this data belongs to now runs on another node. If so, a machine that was removed from the
+    /// cluster may delete the data after a waiting period.
     /// </summary>
     /// <param name="elsewhere">The instances that are healthy on other nodes.</param>
     public static bool IsSuperseded(DataCopy copy, IReadOnlyCollection<string> elsewhere) =>
         copy.Role is not (CopyRole.Orphaned or CopyRole.PreUpdate) && elsewhere.Contains($"{copy.Instance}");
 
-    /// <summary>Returns true if a data folder with this generation was created before the component's data was purged.</summary>
+    /// <summary>
+    /// Returns true if a data folder is older than the last purge of the component's data. The generation number tells when the
+    /// folder was created.
+    /// </summary>
     public static bool IsPurged(ClusterState state, string component, long generation) =>
         generation < state.Running.EmptyFrom(component);
 
     /// <summary>Returns the id of the job that moved the instance from this node to another node, or null.</summary>
     /// <param name="homeJob">
-    /// Id of the job that moved the data to this node. Job ids only increase, so an outdated cluster state cannot make an earlier
-    /// move look like a later one.
+    /// Id of the job that moved the data to this node. Job ids only increase, so comparing them shows which move came later, even
+    /// with an outdated cluster state.
     /// </param>
     public static long? MovedAwayBy(ClusterState state, NodeId self, InstanceId instance, long homeJob) =>
         HomeLocation(state, instance) is var (node, last) && node != self && last > homeJob ? last : null;
@@ -94,8 +93,8 @@ public static partial class CopyPolicy
         !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
 
     /// <summary>
-    /// Returns true if the node must keep its snapshot of the instance's data from before an update, even if the node no longer
-    /// stores the instance's standby copy.
+    /// Whether the node must keep the snapshot that it took of the instance's data before an update. This can be true even if the
+    /// node no longer stores the instance's standby copy.
     /// </summary>
     public static bool NeedsPreUpdateCopy(ClusterState state, InstanceId instance, NodeId node, long nowMs)
     {
@@ -108,8 +107,8 @@ public static partial class CopyPolicy
         return data.ReturnTo > 0 || IsUpdating(state, instance) || nowMs - copy.SnapshotTimeMs < DefaultRetentionMs;
     }
 
-    /// <summary>Returns true if the pre-update snapshot has expired, so that standby syncs may overwrite it.</summary>
-    /// <param name="copyMs">The time of the pre-update snapshot.</param>
+    /// <summary>Returns true if the snapshot taken before an update has expired and may be overwritten.</summary>
+    /// <param name="copyMs">When the snapshot from before the update was taken.</param>
     public static bool HasPreUpdateCopyExpired(ClusterState state, InstanceId instance, NodeId node, long copyMs, long nowMs) =>
         nowMs - copyMs > DefaultRetentionMs && !IsUpdating(state, instance) && !NeedsPreUpdateCopy(state, instance, node, nowMs);
 
@@ -151,10 +150,7 @@ public static partial class CopyPolicy
         };
     }
 
-    /// <summary>
-    /// Returns true if the data copy is complete and belongs to the instance. Ownership is read from the marker file inside the
-    /// folder.
-    /// </summary>
+    /// <summary>Returns true if the copy is complete and its metadata file says that it belongs to the instance.</summary>
     public static bool IsGood(DataCopy copy) =>
         copy is { IsComplete: true, HasMarker: true, Role: not (CopyRole.Staging or CopyRole.Trash or CopyRole.Orphaned) };
 
@@ -167,15 +163,14 @@ public static partial class CopyPolicy
             return false;
         }
 
-        // After a move, the temporary (staging) folder on the target node already holds the instance's current data. The folder
-        // keeps its temporary name until the instance first starts there.
+        // After a move, the temporary folder on the target node holds the instance's current data. It is renamed only when the
+        // instance first starts there.
         if (copy.Role == CopyRole.Staging && HomeLocation(state, instance) != (copy.Node, copy.Job))
         {
             return false;
         }
 
-        // A pre-update snapshot inside this standby folder does not count as another copy, because it is deleted together with
-        // the folder.
+        // A snapshot stored inside this same folder does not count as another copy, because it is deleted with the folder.
         var others = all.Where(other => other.Instance?.First == instance.First)
             .Where(other => other.Node != copy.Node || other.Folder != copy.Folder || IsStandbyOf(copy, other));
         return !others.Any(other => Replaces(state, other, copy));
@@ -187,8 +182,7 @@ public static partial class CopyPolicy
     {
         var assignment = AssignmentOfCopy(state, copy);
 
-        // A running instance continues to use its data folder even if the file that identifies the folder (its marker file) has
-        // since been deleted or damaged.
+        // A running instance keeps using its data folder, even if the file that identifies the folder was deleted or damaged.
         var runsHere =
             assignment?.Node == copy.Node
             && assignment.Wanted
@@ -222,7 +216,7 @@ public static partial class CopyPolicy
             return other.IsComplete && !copy.AwaitsHealth && !IsFailing(state, AssignmentOfCopy(state, other)!);
         }
 
-        // A copy of unknown age may be the newest one.
+        // A copy of unknown age may be the newest one, so no other inactive copy can replace it.
         return IsGood(other) && copy.TimeMs > 0 && other.TimeMs >= copy.TimeMs;
     }
 
@@ -329,7 +323,8 @@ public static partial class CopyPolicy
             return Change(copy, copy with { Reason = CopyReason.LeftBehind, ExpiresMs = LeftBehindExpiry(context) });
         }
 
-        // The moved data was lost on its new node, so retain this old folder longer to give an operator time to find it.
+        // If the data was moved to another node and then lost there, keep this old folder longer, so that an operator has time to
+        // find it.
         var isHomeRemoved = state.Nodes.Find(HomeLocation(state, instance).Node) is { IsRemoved: true };
         if (copy.Job > 0 && copy.Reason != CopyReason.LeftBehind && (isHomeRemoved || WasRehomedAfter(state, instance, copy.Job)))
         {
@@ -356,8 +351,8 @@ public static partial class CopyPolicy
             var servesHere = home is not null && IsLive(context.State, home) && context.State.Running.IsServing(assignment);
             isRetained = !servesHere || MayRollBack(standby, context);
 
-            // If the instance's data was replaced after the last sync, the standby contains writes that the current data lacks.
-            // Retain such a standby until it expires instead of deleting it now.
+            // If the instance's data was replaced after the last sync, the standby copy has writes that exist nowhere else. Keep
+            // it until it expires.
             if (!isRetained && (!IsGood(standby) || standby.Lineage == home!.Lineage))
             {
                 return Deletion(standby);
@@ -379,8 +374,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Decides whether to delete an expired data copy. If the copy may still be needed to recover the instance, its expiry time
-    /// is extended instead. The extension also keeps the copy for a while after the instance has recovered.
+    /// Decides whether to delete an expired copy of the data. If it may still be needed to recover the instance, its expiry is
+    /// extended instead. It thus also survives for a while after the recovery.
     /// </summary>
     private static RetentionDecision? DecideExpiry(DataCopy copy, RetentionContext context)
     {
@@ -440,7 +435,9 @@ public static partial class CopyPolicy
         return IsAwaitedByUpdate(context.State, preUpdate) || context.NowMs < preUpdate.ExpiresMs;
     }
 
-    /// <summary>Returns true if an update or data rollback in progress may need the pre-update snapshot in this folder.</summary>
+    /// <summary>
+    /// Returns true if this folder holds a snapshot from before an update, and a running update or rollback may still need it.
+    /// </summary>
     private static bool IsAwaitedByUpdate(ClusterState state, DataCopy copy) =>
         IsUpdating(state, copy.Instance!.Value)
         || (RollbackDataOf(state, copy.Instance.Value) is { ReturnTo: > 0 } data && data.Copy?.Node == copy.Node);
@@ -476,8 +473,8 @@ public static partial class CopyPolicy
         JobsOn(state, instance).Where(job => job.IsOpen);
 
     /// <summary>
-    /// Returns the node that stores the instance's data, and the id of the job that moved the data to that node. The node id is
-    /// empty if no node stores the data.
+    /// Returns the node that stores the instance's data, and the id of the job that moved the data there. The node id is empty if
+    /// no node has the data.
     /// </summary>
     private static (NodeId Node, long Job) HomeLocation(ClusterState state, InstanceId instance)
     {
@@ -503,8 +500,10 @@ public static partial class CopyPolicy
         next == copy ? null : new RetentionDecision(copy, RetentionAction.Update, next);
 
     /// <summary>The inputs to the retention decision for one data copy.</summary>
-    /// <param name="LocalHome">The instance's main data folder on the same node.</param>
-    /// <param name="PreUpdate">The instance's pre-update snapshot on the same node.</param>
+    /// <param name="LocalHome">The instance's regular data folder, on the node that has the copy.</param>
+    /// <param name="PreUpdate">
+    /// The snapshot of the instance's data from before its last update, if it is stored on the same node.
+    /// </param>
     private sealed record RetentionContext(
         ClusterState State,
         long NowMs,

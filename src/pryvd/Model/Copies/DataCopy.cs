@@ -26,7 +26,7 @@ public sealed record DataCopy
     public string Component => Folder.Split('/')[0];
 
     /// <summary>
-    /// The subfolder that contains the data of a standby or a pre-update snapshot. Empty for all other kinds of data copy.
+    /// For a standby copy or a snapshot taken before an update, the subfolder that holds the data. Otherwise empty.
     /// </summary>
     public string Tree { get; init; } = "";
 
@@ -36,8 +36,8 @@ public sealed record DataCopy
     public CopyReason Reason { get; init; }
 
     /// <summary>
-    /// Id of the job associated with this folder, or 0. That job is writing the folder, has replaced it with other data, or is
-    /// turning it from a standby copy into the instance's data folder.
+    /// Id of the job that concerns this folder, or 0. The job is writing the folder, has replaced its data, or is promoting it
+    /// from a standby copy to the instance's data folder.
     /// </summary>
     public long Job { get; init; }
 
@@ -45,21 +45,17 @@ public sealed record DataCopy
     public bool HasMarker { get; init; }
 
     /// <summary>
-    /// Id of the job that moved the data to the node where the instance ran. Read from the file that identifies the data folder
-    /// (its marker file).
+    /// Id of the job that moved the data to the instance's node. Read from the file that identifies the data folder.
     /// </summary>
     public long HomeJob { get; init; }
 
     /// <summary>
-    /// The generation of the instance's assignment when the data folder was created. Read from the file that identifies the
-    /// folder (its marker file).
+    /// The instance's generation (a number that increases when it is reassigned) when the folder was created. Read from the file
+    /// that identifies the folder.
     /// </summary>
     public long Generation { get; init; }
 
-    /// <summary>
-    /// A number that identifies the data's write history. All copies of the same data have the same number, and a restore assigns
-    /// a new one. 0 if unknown.
-    /// </summary>
+    /// <summary>An id shared by all copies of the same data. A restore assigns a new id. 0 if unknown.</summary>
     public long Lineage { get; init; }
 
     /// <summary>The point in time that the data represents: it contains all earlier writes. 0 if unknown.</summary>
@@ -80,7 +76,7 @@ public sealed record DataCopy
     public bool IsComplete { get; init; } = true;
 
     /// <summary>
-    /// True if this folder is the source of a move and the instance has not yet been healthy on the target node.
+    /// True if this is the old data folder of a moved instance that has not yet become healthy on its new node.
     /// </summary>
     public bool AwaitsHealth { get; init; }
 
@@ -101,10 +97,12 @@ public enum CopyRole
     /// <summary>A snapshot of the data from before an update, stored inside the folder of the standby copy.</summary>
     PreUpdate,
 
-    /// <summary>A snapshot from an earlier standby sync. It shares disk blocks with the current standby.</summary>
+    /// <summary>
+    /// An older snapshot that was kept from an earlier sync of the standby copy. It shares disk blocks with the current copy.
+    /// </summary>
     History,
 
-    /// <summary>A former data folder of the instance, retained until it expires.</summary>
+    /// <summary>A folder that the instance no longer uses for its data. It is kept until it expires.</summary>
     Retired,
 
     /// <summary>A folder whose deletion has started.</summary>
@@ -114,23 +112,23 @@ public enum CopyRole
     Orphaned,
 }
 
-/// <summary>Why a data copy exists, in cases that its <see cref="CopyRole"/> does not explain.</summary>
+/// <summary>Why a copy of the data exists, if its <see cref="CopyRole"/> does not already say.</summary>
 public enum CopyReason
 {
     None,
 
-    /// <summary>A move copied the data to another node.</summary>
+    /// <summary>The instance was moved, and this data was copied to its new node.</summary>
     Moved,
 
     /// <summary>
-    /// The instance continued on another node without this data, so its last writes may exist only in this folder.
+    /// The instance was restarted on another node without this data, so its last writes may exist only in this folder.
     /// </summary>
     LeftBehind,
 
     /// <summary>A restore or an operator replaced the instance's data.</summary>
     Replaced,
 
-    /// <summary>The folder was a standby copy, but this node no longer stores the instance's standby.</summary>
+    /// <summary>The folder was a standby copy, but this node is no longer the instance's standby node.</summary>
     FormerStandby,
 
     /// <summary>The instance was removed by scaling down or by deleting its component.</summary>
@@ -143,7 +141,7 @@ public enum CopyReason
 
     Unreadable,
 
-    /// <summary>The file that identifies the folder (its marker file) names another cluster or another instance.</summary>
+    /// <summary>The folder's metadata file says that it belongs to another cluster or another instance.</summary>
     Foreign,
 
     UnknownName,

@@ -1,17 +1,16 @@
 namespace Pryvd.Model.Copies;
 
 /// <summary>
-/// Records when an instance's data was last replaced and when its standby node was chosen. The record is replicated, and is kept
-/// after the instance is deleted or scaled down.
+/// Records when an instance's data was last replaced, and when the node for its standby copy was chosen. Replicated, and kept
+/// after the instance is removed.
 /// </summary>
 public sealed record DataHistory
 {
     public static readonly DataHistory None = new();
 
     /// <summary>
-    /// Log index at which the instance's data was last replaced, or 0 if never. Data is replaced by a restore, a data rollback,
-    /// or the commands adopt and forget-data. Compare these values for equality only, because log indexes can repeat after a
-    /// cluster recovery.
+    /// The log index at which the instance's data was last replaced (by a restore, a rollback, adopt or forget-data), or 0 if
+    /// never. Compare only for equality, because log indexes can repeat after a cluster recovery.
     /// </summary>
     public long Lineage { get; init; }
 
@@ -19,19 +18,15 @@ public sealed record DataHistory
     public long ReplacedMs { get; init; }
 
     /// <summary>
-    /// Log index at which the current standby node was chosen. A standby copy that was synced while this property had an earlier
-    /// value is stale.
+    /// Log index at which the current standby node was chosen. A standby copy that was synced under an earlier choice is stale.
     /// </summary>
     public long StandbyTerm { get; init; }
 
-    /// <summary>
-    /// The node that stored the standby copy before the current one was chosen. Set only until the new node has completed its
-    /// first sync.
-    /// </summary>
+    /// <summary>The previous standby node. Set only until the new standby node has completed its first sync.</summary>
     public NodeId? PreviousStandby { get; init; }
 
     /// <summary>
-    /// The log index at which <see cref="PreviousStandby"/> was chosen as the standby node (see <see cref="StandbyTerm"/>).
+    /// The Raft log index at which <see cref="PreviousStandby"/> became the standby node (see <see cref="StandbyTerm"/>).
     /// </summary>
     public long PreviousStandbyTerm { get; init; }
 

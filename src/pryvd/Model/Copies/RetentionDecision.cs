@@ -1,9 +1,8 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>The retention action that a node must apply to one of its data copies.</summary>
+/// <summary>What a node must do with one of its copies of instance data, such as delete it.</summary>
 /// <param name="Next">
-/// The new record of the data copy, for the actions <see cref="RetentionAction.Retire"/> and
-/// <see cref="RetentionAction.Update"/>.
+/// The updated record of the data copy. Used by <see cref="RetentionAction.Retire"/> and <see cref="RetentionAction.Update"/>.
 /// </param>
 public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, DataCopy Next);
 
@@ -12,7 +11,7 @@ public enum RetentionAction
     /// <summary>Set the data folder aside by renaming it, because its instance now runs on another node.</summary>
     Retire,
 
-    /// <summary>Store a new expiry time or retention reason for the data copy.</summary>
+    /// <summary>Store a new expiry time, or a new reason for keeping this copy of the data.</summary>
     Update,
 
     Delete,

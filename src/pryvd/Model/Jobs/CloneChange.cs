@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Jobs;
 
 /// <summary>
-/// A job's request to create, update or delete a cloned component. The change is applied atomically with a job step.
+/// A job's request to create, update or delete a clone of a component. It is applied atomically with the job's step.
 /// </summary>
 /// <param name="Spec">The new spec of the clone, or null to delete the clone with its data.</param>
 public sealed record CloneChange(string Name, ComponentSpec? Spec)

@@ -17,7 +17,7 @@ public sealed record Job
     /// </summary>
     public static readonly JobField<long?> Keep = JobField.OptionalInteger("keep_ms");
 
-    /// <summary>The component whose data a job copies into a clone.</summary>
+    /// <summary>For a job that creates a clone: the name of the original component.</summary>
     public static readonly JobField<string> CloneOf = JobField.Text("clone_of");
 
     /// <summary>The job number, or 0 until the job has been started.</summary>
@@ -28,7 +28,7 @@ public sealed record Job
     /// </summary>
     public required string Kind { get; init; }
 
-    /// <summary>The objects that this job has locked against other jobs, such as <c>node/n2</c>.</summary>
+    /// <summary>The objects that this job has locked, such as <c>node/n2</c>. No other job may use them.</summary>
     public required ImmutableArray<string> Subjects { get; init; }
 
     /// <summary>The job's parameters, and values that steps pass to later steps.</summary>
@@ -52,7 +52,7 @@ public sealed record Job
 
     public long ChangedMs { get; init; }
 
-    /// <summary>Log index of the command that last changed the job.</summary>
+    /// <summary>Raft log index of the command that last changed this job.</summary>
     public LogIndex Changed { get; init; }
 
     public bool IsOpen => State is JobState.Running or JobState.Waiting or JobState.Halted or JobState.Cancelling;
@@ -67,22 +67,24 @@ public sealed record Job
     }
 }
 
-/// <summary>The result of a job step: the job's new record, and the node changes that are applied atomically with it.</summary>
+/// <summary>The result of a job step: the updated job, and any changes to nodes. Both are applied atomically.</summary>
 public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
 {
     /// <summary>Actions on instances, such as stopping or moving them, that are applied atomically with the job step.</summary>
     public ImmutableArray<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Reassignments of application users to other instances that are applied atomically with the job step.</summary>
+    /// <summary>Moves of application users to other instances. They are committed together with the job step.</summary>
     public ImmutableArray<UserHomeChange> Users { get; init; } = [];
 
     /// <summary>The items that the step backed up, as keys of <see cref="ClusterState.Backups"/>.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
-    /// <summary>The change to the cloned component that is applied atomically with the job step, or null.</summary>
+    /// <summary>
+    /// A change to the cloned component that must be applied in the same transaction as this job step, or null.
+    /// </summary>
     public CloneChange? CloneChange { get; init; }
 
-    /// <summary>True if the only thing that the job step needs is a transfer of Raft leadership to another node.</summary>
+    /// <summary>True if the job step is only waiting for another node to become the Raft leader.</summary>
     public bool NeedsOtherLeader { get; init; }
 }
 
@@ -110,22 +112,19 @@ public enum JobState
 }
 
 /// <summary>
-/// Changes, as part of a job step, which instance stores a user's data. The change is rejected if the source or target instance
-/// has stopped or moved since the step was evaluated.
+/// Assigns a user to another instance as part of a job step. The change is rejected if either instance has stopped or moved since
+/// the step was planned.
 /// </summary>
-/// <param name="Key">The lookup key of the user's name (see <see cref="Users.UserName"/>).</param>
-/// <param name="FromGeneration">Assignment generation of the source instance.</param>
-/// <param name="ToGeneration">Assignment generation of the target instance.</param>
+/// <param name="Key">The user's normalized name (see <see cref="Users.UserName"/>).</param>
+/// <param name="FromGeneration">The source instance's generation (fencing token).</param>
+/// <param name="ToGeneration">The target instance's generation (fencing token).</param>
 public sealed record UserHomeChange(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
 {
-    /// <summary>
-    /// If the user does not exist in the cluster yet, the name under which the user is created in the instance <see cref="To"/>.
-    /// Otherwise empty.
-    /// </summary>
+    /// <summary>The name with which to create the user in <see cref="To"/>. Empty if the user already exists.</summary>
     public string NewName { get; init; } = "";
 
     /// <summary>
-    /// If true, all of the user's data is deleted from <see cref="From"/> instead of being moved. If the user is assigned to that
+    /// If true, the user's data is deleted from <see cref="From"/> instead of being moved. If that is the user's current
     /// instance, the user is also removed from the cluster.
     /// </summary>
     public bool RemovesUser { get; init; }

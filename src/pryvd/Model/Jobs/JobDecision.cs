@@ -4,11 +4,11 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Jobs;
 
 /// <summary>
-/// An action that a job requests for an instance, such as stopping or moving it. Includes the versions of the records on which
-/// the job based the request.
+/// An action that a job requests for an instance, such as a stop or a move. It carries the versions of the records that it is
+/// based on, so that an outdated request can be rejected.
 /// </summary>
 /// <param name="Instance">The instance to act on. It must be assigned to a node.</param>
-/// <param name="Action">One of the action constants of this type.</param>
+/// <param name="Action">The action, such as "stop". One of this type's constants.</param>
 /// <param name="Reason">An explanation for operators.</param>
 public sealed record JobDecision(InstanceId Instance, string Action, string Reason)
 {
@@ -26,7 +26,9 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// </summary>
     public const string Move = "move";
 
-    /// <summary>Records that a pending data rollback is complete: the pre-update data or a backup has been restored.</summary>
+    /// <summary>
+    /// Records that an instance's data has been rolled back, either from the snapshot taken before the update or from a backup.
+    /// </summary>
     public const string DataReturned = "data_returned";
 
     /// <summary>
@@ -41,19 +43,14 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>For a move, the port numbers on the target node.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
-    /// <summary>
-    /// For a failover, the point in time that the standby copy of the data represents. Set only from version 5 of the Raft
-    /// command set on.
-    /// </summary>
+    /// <summary>For a failover: when the standby copy of the data was taken. Set only from cluster version 5 on.</summary>
     public long CopySnapshotTimeMs { get; init; }
 
     public required long ComponentVersion { get; init; }
 
     public required LogIndex AssignmentChanged { get; init; }
 
-    /// <summary>
-    /// When a replica is promoted to primary: the log index of the last change to the current primary's assignment.
-    /// </summary>
+    /// <summary>For a promotion to primary: the log index at which the old primary's record last changed.</summary>
     public LogIndex PrimaryChanged { get; init; }
 
     /// <summary>For a move, the index of the last change to the target node's record.</summary>

@@ -12,7 +12,7 @@ public sealed record JobWork
     /// <summary>Reboots the machine. The task is done when the machine is back.</summary>
     public const string Reboot = "reboot";
 
-    /// <summary>Backs up the instance or the cluster state, as named in <see cref="Command"/>.</summary>
+    /// <summary>The task that backs up an instance or the cluster state. <see cref="Command"/> says which.</summary>
     public const string Save = "save";
 
     /// <summary>
@@ -31,41 +31,43 @@ public sealed record JobWork
     public const string Copy = "copy";
 
     /// <summary>
-    /// Prepares the standby copy of an instance's data to become the instance's data folder. The task's result is the copy's
-    /// snapshot time, in milliseconds of cluster time.
+    /// The task that prepares a standby copy for use as the instance's live data. It returns the time at which the copy was
+    /// taken, in milliseconds of cluster time.
     /// </summary>
     public const string Take = "take";
 
     /// <summary>Runs a hook of the job's instance. <see cref="Command"/> names the hook.</summary>
     public const string Hook = "hook";
 
-    /// <summary>Copies the data of the user that the job concerns to an instance on this node.</summary>
+    /// <summary>The task that copies one user's data to an instance on this node.</summary>
     public const string UserCopy = "user-copy";
 
-    /// <summary>
-    /// Runs a hook on the data of the user that the job concerns. <see cref="Command"/> names the hook and the instance.
-    /// </summary>
+    /// <summary>A job task that runs a hook on one user's data. <see cref="Command"/> names the hook and the instance.</summary>
     public const string UserHook = "user-hook";
 
-    /// <summary>Backs up the data of the user that <see cref="Command"/> names.</summary>
+    /// <summary>The task that backs up one user's data. <see cref="Command"/> names the user.</summary>
     public const string UserSave = "user-save";
 
-    /// <summary>Downloads a backup of one user's data to this node. The job identifies the user.</summary>
+    /// <summary>The task that downloads a backup of one user's data to this node. The job says which user.</summary>
     public const string UserFetch = "user-fetch";
 
     /// <summary>Saves one user's current data and replaces it with the downloaded backup. The job identifies the user.</summary>
     public const string UserPut = "user-put";
 
-    /// <summary>Undoes the restore of one user's data by reinstating the data that was saved before the restore.</summary>
+    /// <summary>
+    /// A job task that undoes the restore of one user's data. It puts back the data that was saved before the restore.
+    /// </summary>
     public const string UserBack = "user-back";
 
     /// <summary>
-    /// Deletes the backups of one user's data. Also reports how long the backups of the instances named in <see cref="Command"/>
-    /// are retained.
+    /// A job task that deletes one user's backups. It also reports how long the backups of whole instances are kept, for the
+    /// instances listed in <see cref="Command"/>.
     /// </summary>
     public const string UserForget = "user-forget";
 
-    /// <summary>Lists the remaining data copies that the node stores for the instances in <see cref="Command"/>.</summary>
+    /// <summary>
+    /// The task that lists the copies of instance data that are still on the node. <see cref="Command"/> names the instances.
+    /// </summary>
     public const string UserRemains = "user-remains";
 
     /// <summary>
@@ -96,10 +98,10 @@ public sealed record JobWork
     /// <summary>If true, the node must stop the running task.</summary>
     public bool Stop { get; init; }
 
-    /// <summary>Index of the command that assigned the task.</summary>
+    /// <summary>The Raft log index at which the task was assigned to its node.</summary>
     public long AssignedAt => ParseAssignedAt(Id);
 
-    /// <summary>Extracts the log index from a task id.</summary>
+    /// <summary>Returns the log index at which a task was assigned, which is part of the task's id.</summary>
     public static long ParseAssignedAt(string id) =>
         long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
 
@@ -109,7 +111,7 @@ public sealed record JobWork
     /// </summary>
     public static InstanceId RunOf(long job) => new(string.Create(CultureInfo.InvariantCulture, $"{RunPrefix}{job}"), 0);
 
-    /// <summary>Returns the folders that belong to jobs older than the given job.</summary>
+    /// <summary>Returns the folders of jobs that are older than the given job.</summary>
     public static IEnumerable<string> FoldersBefore(long job, IEnumerable<string> paths) =>
         paths.Where(path =>
             path.LastIndexOf($"/{RunPrefix}", StringComparison.Ordinal) is >= 0 and var at

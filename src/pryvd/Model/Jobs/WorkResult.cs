@@ -2,13 +2,15 @@ namespace Pryvd.Model.Jobs;
 
 /// <summary>A node's report about a task that was assigned to it.</summary>
 /// <param name="Id">The id of the <see cref="JobWork"/>.</param>
-/// <param name="Detail">Tells operators how the task ended.</param>
+/// <param name="Detail">A message for operators about how the task ended.</param>
 public sealed record WorkResult(string Id, WorkState State, string Detail)
 {
     /// <summary>The <see cref="Code"/> of a backup that was saved, but is not a point-in-time copy.</summary>
     public const string InconsistentBackup = "inconsistent_backup";
 
-    /// <summary>Qualifies the result for the job. Usually empty, and always empty from nodes of release 0.4.</summary>
+    /// <summary>
+    /// A code that gives the job more detail about the result. Usually empty, and always empty from nodes running 0.4.
+    /// </summary>
     public string Code { get; init; } = "";
 }
 

@@ -57,9 +57,7 @@ public static class AddressKeys
         return assignment.Instance.Copy == 0 ? keys.Prepend(Instance(assignment.Instance)) : keys;
     }
 
-    /// <summary>
-    /// Whether a service (part) of a component is a container with its own IP address in the instance's network.
-    /// </summary>
+    /// <summary>Whether one of a component's services runs in a container that has its own IP address.</summary>
     public static bool HasOwnNetwork(ComponentSpec part) => part is { Image: not null, Network.Length: 0 };
 
     /// <summary>Returns the address allocated for a key, or null if there is none or the private network is disabled.</summary>

@@ -14,8 +14,8 @@ public sealed record AddressTable
     public static readonly AddressTable Empty = new();
 
     /// <summary>
-    /// Number of addresses that are reserved at the start of each half of the private network's range. They include the network
-    /// address and the address at which a node reaches its own instances.
+    /// The private network's range is split into two halves, and this many addresses at the start of each are reserved. They
+    /// include the network address and the address at which a node reaches its own instances.
     /// </summary>
     private const int Reserved = 2;
 

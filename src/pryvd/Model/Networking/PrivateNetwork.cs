@@ -77,8 +77,8 @@ public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
     }
 
     /// <summary>
-    /// Whether a component listens on the node's private address instead of its usual one. The network carries IPv4, which the
-    /// kernel cannot translate to an IPv6 address. A component with a public port keeps the usual address.
+    /// Whether a component must listen on the node's private IPv4 address. This is needed if the node's usual address is IPv6,
+    /// because the kernel cannot forward IPv4 traffic to it. A component with a public port keeps the usual address.
     /// </summary>
     /// <param name="host">The node's usual address.</param>
     public static bool ListensOnPrivateAddress(ComponentSpec spec, string host) =>

@@ -9,9 +9,9 @@ namespace Pryvd.Model.Receivers;
 /// delay is not forgotten.
 /// </summary>
 /// <param name="Receiver">Name of the receiver.</param>
-/// <param name="Error">Why the last messages could not be delivered, or empty after a successful delivery.</param>
-/// <param name="SentMs">Cluster time at which the last message was delivered.</param>
-/// <param name="DelayMs">Minimum time between the last message and the next.</param>
+/// <param name="Error">Why the last notifications could not be delivered, or empty after a successful delivery.</param>
+/// <param name="SentMs">Cluster time at which the last notification was delivered.</param>
+/// <param name="DelayMs">Minimum time between the last notification and the next.</param>
 /// <param name="Open">
 /// The alerts that are still active, and the resolved alerts whose resolution has not been sent yet. Keyed by
 /// <see cref="Notice.Key"/>.

@@ -14,7 +14,7 @@ public sealed record ReceiverSetting
 
     public const int MaxReceivers = 32;
 
-    /// <summary>The cluster version that introduced receivers.</summary>
+    /// <summary>The first cluster version that supports notification receivers.</summary>
     public const uint Since = 4;
 
     public required string Name { get; init; }
@@ -39,7 +39,7 @@ public sealed record ReceiverSetting
     /// <summary>A JSON template with placeholders in its strings, or empty to send the message unchanged.</summary>
     public string Body { get; init; } = "";
 
-    /// <summary>Arguments of a command.</summary>
+    /// <summary>The arguments, if the receiver is a command.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
     /// <summary>

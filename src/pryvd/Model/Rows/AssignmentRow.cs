@@ -9,10 +9,10 @@ public static class AssignmentRow
 {
     public static byte[] Write(Assignment item) => Fields(item).Number("changed", item.Changed.Value).End();
 
-    /// <summary>Formats an assignment for an event, including the reason for the decision.</summary>
+    /// <summary>Formats an instance's assignment to a node for the event log, including the reason for it.</summary>
     public static string Show(Assignment item, string nodeName) => Fields(item).Text("node_name", nodeName).EndText();
 
-    /// <summary>Parses a row.</summary>
+    /// <summary>Parses a row of the 'assignments' table.</summary>
     /// <param name="specOf">Returns the spec of a component version, or throws <see cref="FormatException"/> if there is
     /// none.</param>
     public static Assignment Read(string key, string json, Func<string, long, ComponentSpec> specOf) =>

@@ -40,7 +40,7 @@ public static class ClusterRow
                 : null,
         });
 
-    /// <summary>Formats the settings of the network for an event.</summary>
+    /// <summary>Formats the private network's settings for the event log.</summary>
     public static string Show(PrivateNetwork? network) =>
         network is null
             ? ""

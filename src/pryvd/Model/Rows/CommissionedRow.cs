@@ -5,7 +5,7 @@ public static class CommissionedRow
 {
     public static byte[] Write(Commissioned commissioned) => Build(commissioned).End();
 
-    /// <summary>Formats the record for an event.</summary>
+    /// <summary>Formats a node's registered group and tags as JSON for an event.</summary>
     public static string Show(Commissioned commissioned) => Build(commissioned).EndText();
 
     public static Commissioned Read(string key, string json) =>

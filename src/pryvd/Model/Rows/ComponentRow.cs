@@ -7,10 +7,10 @@ public static class ComponentRow
 {
     public static byte[] Write(Component component) => Fields(component).Number("changed", component.Changed.Value).End();
 
-    /// <summary>Formats a component for an event.</summary>
+    /// <summary>Formats a component for the event log.</summary>
     public static string Show(Component component) => Fields(component).EndText();
 
-    /// <summary>Formats only the update state, or returns an empty string if there is no update.</summary>
+    /// <summary>Formats only the state of the component's update, or returns an empty string if there is no update.</summary>
     public static string ShowUpdate(Component component) =>
         component.Update == UpdateState.None ? "" : WriteUpdate(component.Update).Number("version", component.Version).EndText();
 

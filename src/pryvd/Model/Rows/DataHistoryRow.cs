@@ -2,10 +2,7 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>
-/// Serializes the <see cref="DataHistory"/> fields in rows of the 'assignments' and 'left_homes' tables. Empty fields are
-/// omitted.
-/// </summary>
+/// <summary>Serializes <see cref="DataHistory"/> as part of a database row, omitting empty fields.</summary>
 internal static class DataHistoryRow
 {
     public static CanonicalJson History(this CanonicalJson json, DataHistory history) =>

@@ -13,16 +13,16 @@ public static class EventRow
         WriteHeader(item, scratch).Text("subject", item.Subject).Json("old", item.OldValue).Json("new", item.NewValue).Close();
 
     /// <summary>
-    /// Serializes the event for a new version of a variable. The row stores only the key of that version in the variable history
-    /// table. The variable's name and values are read from that table.
+    /// Serializes the event that records a change of a variable. The row does not contain the variable's name or values. It
+    /// stores only a key into the variable history table, which has them.
     /// </summary>
-    /// <param name="history">The key of the variable's new version in the variable history table.</param>
+    /// <param name="history">The history table key of the variable's new version.</param>
     public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) =>
         WriteHeader(item, scratch).Text("history", history).Close();
 
     /// <summary>Parses a row.</summary>
     /// <param name="valuesOf">
-    /// Returns the old and new value of a changed variable, given the key of its row in the variable history table and the
+    /// Looks up the old and new value of a changed variable. Its arguments are a key in the variable history table and the
     /// event's log index.
     /// </param>
     public static Event Read(string key, string json, Func<string, LogIndex, (Utf8Text Old, Utf8Text New)> valuesOf) =>

@@ -2,7 +2,7 @@ using Pryvd.Model.Alerts;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>Serializes a row of the 'incidents' table, keyed by start time and alert key.</summary>
+/// <summary>Serializes a row of the alert history (the 'incidents' table), keyed by start time and alert key.</summary>
 public static class IncidentRow
 {
     public static byte[] Write(Incident incident) =>

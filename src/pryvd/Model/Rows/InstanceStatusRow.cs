@@ -8,7 +8,7 @@ public static class InstanceStatusRow
     public static byte[] Write(InstanceStatus item) =>
         Fields(item).Number("since_ms", item.SinceMs).Number("changed", item.Changed.Value).End();
 
-    /// <summary>Formats a status for an event.</summary>
+    /// <summary>Formats an instance status for the event log.</summary>
     public static string Show(InstanceStatus item) => Fields(item).EndText();
 
     public static InstanceStatus Read(string key, string json) => RowReader.Read(key, json, row => new InstanceStatus(

@@ -50,7 +50,10 @@ public static class NodeRow
             Condition = ReadCondition(row.OptionalText("trouble"), row.OptionalText("trouble_text")),
         });
 
-    /// <summary>Returns null if there is no condition, or if this version does not know its kind.</summary>
+    /// <summary>
+    /// Parses a stored node condition, such as a full disk. Returns null if there is none, or if this version does not know its
+    /// kind.
+    /// </summary>
     public static NodeCondition? ReadCondition(string word, string text) =>
         EnumNames.TryParseCondition(word, out var kind) && kind != NodeConditionKind.None
             ? new NodeCondition(kind, Clip.To(text, NodeCondition.MaxText))

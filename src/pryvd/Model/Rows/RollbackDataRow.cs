@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Serializes the "rollback" field in rows of the 'assignments' and 'left_homes' tables. The field is omitted when empty, so that
-/// older rows remain unchanged.
+/// Serializes the "rollback" field in rows of the 'assignments' and 'left_homes' tables. An empty field is omitted, so that rows
+/// written by older versions stay the same.
 /// </summary>
 internal static class RollbackDataRow
 {

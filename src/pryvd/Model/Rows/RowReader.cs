@@ -48,7 +48,7 @@ public readonly struct RowReader
 
     public ByteString Bytes(string name) => ByteString.FromBase64(Text(name));
 
-    /// <summary>Returns no bytes if the field is absent.</summary>
+    /// <summary>Returns an empty value if the field is absent.</summary>
     public ByteString OptionalBytes(string name) => ByteString.FromBase64(OptionalText(name));
 
     /// <summary>Returns the raw JSON of a field, or an empty string if it is absent.</summary>

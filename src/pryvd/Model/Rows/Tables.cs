@@ -94,8 +94,8 @@ public static class Tables
     public static readonly Table Specs = OnDisk("specs");
 
     /// <summary>
-    /// The table of assignments. Assignments are also held in memory, but are loaded separately because each needs its spec from
-    /// another row.
+    /// The table of assignments. They are held in memory too, but are loaded by separate code, because each one needs a component
+    /// spec from another table.
     /// </summary>
     public static readonly Table Assignments = OnDisk("assignments");
 

@@ -19,7 +19,7 @@ public static class TokenRow
             .OptionalNumber("uses", token.Count > 1 ? token.Uses : 0)
             .End();
 
-    /// <summary>Formats a token for an event.</summary>
+    /// <summary>Formats a join token for the event log.</summary>
     public static string Show(Token token, long nowMs) =>
         new CanonicalJson()
             .Text("id", token.Id)
@@ -46,8 +46,8 @@ public static class TokenRow
         });
 
     /// <summary>
-    /// Returns how many nodes have joined with the token. For a single-use token, the row stores no counter, so that its format
-    /// is the same in all pryvd versions.
+    /// Returns how many nodes have joined with the token. The row of a single-use token has no counter, so that its format is the
+    /// same in all pryvd versions.
     /// </summary>
     private static int UsesOf(RowReader row)
     {

@@ -6,9 +6,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Serializes a row of the 'former_users' table, which stores a tombstone for each user removed from an instance. The key
-/// <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts an instance's tombstones in order of removal. When old tombstones are pruned,
-/// one summary row replaces them. Its key is <c>COMPONENT/ORDINAL/~</c>, which sorts last.
+/// Serializes a row of the 'former_users' table, which has one row per user removed from an instance. The key
+/// <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts the rows in order of removal. Pruned rows are replaced by one summary row,
+/// whose key <c>COMPONENT/ORDINAL/~</c> sorts last.
 /// </summary>
 public static class UserTombstoneRow
 {
@@ -36,8 +36,8 @@ public static class UserTombstoneRow
         user.IsUnnamed ? PrefixOf(user.Instance) + PrunedKey : $"{PrefixOf(user.Instance)}{user.RemovedAt}/{user.Key}";
 
     /// <summary>
-    /// Extracts the instance and the log position of the user's removal from a row key. Returns null if the key does not contain
-    /// a user.
+    /// Parses the row key of a removed user into the instance and the log position of the removal. Returns null if the key names
+    /// no user.
     /// </summary>
     public static (InstanceId Instance, string RemovedAt)? ParseKey(string key) =>
         key.Split('/') is [var component, var ordinal, var position, _]

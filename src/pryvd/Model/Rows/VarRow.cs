@@ -1,9 +1,9 @@
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Serializes a row of the 'vars' table, keyed by <c>SCOPE:KEY</c>. The same bytes are stored in the 'var_history' table, keyed
-/// by <c>VERSION:SCOPE:KEY</c>. The variable's name is stored only in the key. The fields for secret and deleted variables are
-/// omitted unless they apply.
+/// Serializes a variable as a database row. The 'vars' table is keyed by <c>SCOPE:KEY</c>, and 'var_history' stores the same
+/// bytes under <c>VERSION:SCOPE:KEY</c>. The variable's name appears only in the key. Fields for secret or deleted variables are
+/// written only when needed.
 /// </summary>
 public static class VarRow
 {
@@ -12,8 +12,8 @@ public static class VarRow
         RowKey.Write(buffer, $"{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>
-    /// Formats the key of a variable history row. The version comes first, so that recent rows are close together in the database
-    /// index. When the name came first, each change wrote a separate index page, which caused a quarter of all disk writes.
+    /// Formats the key of a variable history row. The version comes first, so that recent rows share index pages. With the name
+    /// first, every change wrote its own page, which caused a quarter of all disk writes.
     /// </summary>
     public static ReadOnlySpan<char> HistoryKey(VarName name, long version, Span<char> buffer) =>
         RowKey.Write(buffer, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");

@@ -16,7 +16,6 @@ public sealed class VarRowReader
     private VarScope _scope;
     private Actor _actor = new("", -1, 0);
 
-    /// <summary>Parses one row.</summary>
     /// <exception cref="RowDamageException">The row is corrupt.</exception>
     public ExtraVar Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
@@ -65,7 +64,7 @@ public sealed class VarRowReader
         return new VarName(_scope, Encoding.UTF8.GetString(key[(colon + 1)..]));
     }
 
-    /// <summary>Returns the raw JSON of the current value.</summary>
+    /// <summary>Returns the raw JSON of the value at the reader's position.</summary>
     private static Utf8Text ReadValue(ref Utf8JsonReader reader, ReadOnlySpan<byte> row)
     {
         var start = (int)reader.TokenStartIndex;

@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// Defines how a bundle (files that are distributed with a container component) is written in component files and stored in the
-/// cluster state.
+/// Reads and writes the definition of a folder or file that is shipped with a container component, both in component files and in
+/// the cluster state.
 /// </summary>
 internal static class BundleCodec
 {

@@ -14,7 +14,7 @@ internal static class CheckCodecs
 
     private static readonly ValueSchema PortName = new StringSchema("the name of a port");
 
-    /// <summary>The format of a health check.</summary>
+    /// <summary>Reads and writes a health check definition.</summary>
     public static readonly RecordCodec<CheckSpec> Check = AddTimingKeys(
             AddTargetKeys(
                 new RecordCodec<CheckSpec>(

@@ -23,8 +23,8 @@ internal static class Codecs
     };
 
     /// <summary>
-    /// The codec for the 'rollback' key, which accepts a boolean or 'data'. The stored JSON field records only whether rollback
-    /// is enabled, not whether it includes the data.
+    /// Reads and writes the 'rollback' key: true, false or 'data'. This JSON field stores only whether rollback is on, not
+    /// whether it includes the data.
     /// </summary>
     public static readonly FieldCodec<RollbackScope> Rollback = new ScalarCodec<RollbackScope>(
         new EitherSchema(new BooleanSchema(), new KeywordSchema(["data"])),

@@ -55,7 +55,7 @@ internal class ListCodec<T>(RecordCodec<T> item, string description) : FieldCode
 /// <param name="schema">The schema of the whole map.</param>
 internal sealed class MapCodec<T>(FieldCodec<T> value, ValueSchema schema) : FieldCodec<IReadOnlyDictionary<string, T>>
 {
-    /// <summary>For a map that allows only a fixed set of keys: the keys that each pryvd release supports.</summary>
+    /// <summary>If the map allows only certain keys: which keys each pryvd release supports.</summary>
     public ValuesByRelease? Known { get; init; }
 
     public override ValueSchema Schema => schema;

@@ -29,7 +29,6 @@ internal sealed record MapSchema(ValueSchema Value, string Meaning) : ValueSchem
     public override JsonObject ToJsonSchema() => new() { ["type"] = "object", ["additionalProperties"] = Value.ToJsonSchema() };
 }
 
-/// <summary>One key of an object.</summary>
 internal sealed record SchemaKey(string Name, ValueSchema Schema, string Description, bool IsRequired = false);
 
 /// <summary>An object with a fixed set of keys, each with its own schema.</summary>
@@ -111,7 +110,9 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
     }
 
     /// <summary>Validates one entry of the object.</summary>
-    /// <param name="listsKnownKeys">Whether the error for an unknown key lists the known keys. Only the first such error does.</param>
+    /// <param name="listsKnownKeys">
+    /// Whether the error for an unknown key should list the valid keys. This is done only for the first unknown key.
+    /// </param>
     private IEnumerable<SchemaError> Check(KeyValuePair<YamlText, YamlNode> entry, bool listsKnownKeys)
     {
         var (key, value) = entry;
@@ -153,8 +154,7 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
 
     /// <summary>Reports required keys that are missing.</summary>
     /// <param name="meant">
-    /// The keys that the file contains in misspelled form. An error is already reported for the misspelling, so they are not also
-    /// reported as missing.
+    /// The keys that the file misspells. They are not reported as missing, because the misspelling is already reported.
     /// </param>
     private IEnumerable<SchemaError> CheckRequiredKeys(YamlMap map, HashSet<string> meant) =>
         Keys.Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))
@@ -194,7 +194,10 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
         new JsonObject { ["required"] = new JsonArray([.. names.Select(name => (JsonNode)name)]) };
 }
 
-/// <summary>A value with a short and a long form, which are distinguished by the type of the YAML node.</summary>
+/// <summary>
+/// A value that can be written in a short or a long form. The type of the YAML node, such as string or map, decides which form
+/// applies.
+/// </summary>
 internal sealed record EitherSchema(ValueSchema Short, ValueSchema Long) : ValueSchema
 {
     public override string Expected => $"{Short.Expected}, or {Long.Expected}";

@@ -8,8 +8,7 @@ namespace Pryvd.Model.Schema;
 internal enum KeyScope
 {
     /// <summary>
-    /// The key is allowed wherever a process is described: in each of a component's services (parts), or at the top level of a
-    /// component that has no parts.
+    /// The key describes a process. It is allowed in each entry of 'parts', or at the top level of a component without 'parts'.
     /// </summary>
     Process,
     Component,
@@ -22,7 +21,7 @@ internal sealed class Field<T>
     /// <summary>A special value that marks a key as required. Pass it in place of the description of the key's default.</summary>
     public const string Required = "required";
 
-    /// <summary>The field's key in component files, or null if the field is set through other keys.</summary>
+    /// <summary>The field's key in component files, or null if it has no key of its own.</summary>
     public SchemaKey? Key { get; init; }
 
     /// <summary>Help text in Markdown.</summary>

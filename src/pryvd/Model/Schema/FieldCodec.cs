@@ -3,14 +3,14 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Schema;
 
-/// <summary>Reads and writes one kind of value, both in component files and in stored JSON.</summary>
+/// <summary>Reads and writes one type of value, both as YAML in component files and as JSON in storage.</summary>
 internal abstract class FieldCodec<T>
 {
-    /// <summary>The values that component files may contain.</summary>
+    /// <summary>The schema that this value must match in a component file.</summary>
     public abstract ValueSchema Schema { get; }
 
-    /// <summary>Reads a value from a file.</summary>
-    /// <param name="node">A node that has already passed schema validation.</param>
+    /// <summary>Converts a YAML node from a component file to the value.</summary>
+    /// <param name="node">A YAML node that has already passed schema validation.</param>
     public abstract T Read(YamlNode node);
 
     public abstract YamlNode Write(T value);
@@ -19,8 +19,8 @@ internal abstract class FieldCodec<T>
 
     public abstract void Store(CanonicalJson row, string name, T value);
 
-    /// <summary>Reads a value from a file.</summary>
-    /// <param name="defaultValue">The default for whatever the file omits.</param>
+    /// <summary>Converts a YAML node from a component file to the value.</summary>
+    /// <param name="defaultValue">The value to use for anything that the file omits.</param>
     public virtual T Read(YamlNode node, T defaultValue) => Read(node);
 
     /// <summary>Converts the value to YAML. Returns null if the value equals the default.</summary>
@@ -29,8 +29,8 @@ internal abstract class FieldCodec<T>
     public virtual bool IsSame(T one, T other) => EqualityComparer<T>.Default.Equals(one, other);
 
     /// <summary>
-    /// Returns the version of the Raft command set that nodes need to read the stored value. A value that no published release
-    /// supports yet requires the newest version.
+    /// Returns the lowest cluster version that can read the stored value. A value that no published release knows needs the
+    /// newest version.
     /// </summary>
     public virtual uint RequiredVersion(JsonElement stored, uint newest) => 1;
 }
@@ -47,7 +47,7 @@ internal sealed class ScalarCodec<T>(
     /// <summary>If true, the value is always written without quotes.</summary>
     public bool IsPlain { get; init; }
 
-    /// <summary>For a keyword value: the keywords that each pryvd release supports.</summary>
+    /// <summary>If the value is one of a fixed set of keywords, lists the keywords that each pryvd release supports.</summary>
     public ValuesByRelease? Known { get; init; }
 
     public override ValueSchema Schema => schema;
@@ -68,9 +68,9 @@ internal sealed class ScalarCodec<T>(
 /// Allowed values, grouped by the release that introduced them. A value that is not listed needs the newest release.
 /// </summary>
 /// <param name="first">The values supported since version 0.1.</param>
-/// <param name="second">The values added in version 0.2.</param>
-/// <param name="third">The values added in version 0.3.</param>
-/// <param name="fourth">The values added in version 0.4.</param>
+/// <param name="second">The allowed values that pryvd 0.2 added.</param>
+/// <param name="third">The allowed values that pryvd 0.3 added.</param>
+/// <param name="fourth">The allowed values that pryvd 0.4 added.</param>
 internal sealed class ValuesByRelease(string first, string second = "", string third = "", string fourth = "")
 {
     private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' '), fourth.Split(' ')];

@@ -151,8 +151,8 @@ internal static class PlacementCodecs
                 since: 2
             )
             .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
-            // Store a flag for routes with a host pattern. The flag keeps these routes from being sent to older nodes, which
-            // would treat the pattern as a literal host name.
+            // Flag routes whose host is a pattern, so that they are not sent to older nodes. Those would treat the pattern as a
+            // literal host name.
             .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3)
             .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }),
         new MapSchema(Route, "a map of host names to port names"),

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// The file and storage format of the nested sections that control how a component is started, stopped, limited and updated.
+/// Reads and writes the sections of a component spec that control starting, stopping, resource limits and updates.
 /// </summary>
 internal static class PolicyCodecs
 {

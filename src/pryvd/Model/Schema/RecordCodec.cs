@@ -42,17 +42,17 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     }
 
     /// <summary>Adds a field that has a key in component files and is also stored in the cluster state.</summary>
-    /// <param name="name">The key.</param>
+    /// <param name="name">The field's key in a component file.</param>
     /// <param name="codec">The codec for the value.</param>
     /// <param name="get">Reads the value from the record.</param>
-    /// <param name="set">Returns the record with a new value.</param>
+    /// <param name="set">Returns a copy of the record with this field set to the given value.</param>
     /// <param name="meaning">Help text in Markdown.</param>
     /// <param name="defaultDescription">Describes the default. If null, the default value itself is shown.</param>
     /// <param name="stored">The name in storage, if it differs from the key.</param>
-    /// <param name="always">The pryvd release from which the field is always stored, even if it has its default value.</param>
+    /// <param name="always">From this pryvd release on, the field is stored even if it has its default value.</param>
     /// <param name="since">
-    /// The pryvd release from which the field is stored if it differs from the default. If neither this parameter nor 'always' is
-    /// given, the upcoming release is assumed.
+    /// The first pryvd release that stores the field when it differs from the default. If neither 'since' nor 'always' is given,
+    /// the upcoming release is assumed.
     /// </param>
     /// <param name="isHotReloadable">True if the field can change without a restart. Any other change restarts instances.</param>
     /// <param name="scope">The sections of a file in which the key is allowed.</param>

@@ -65,8 +65,8 @@ internal static class SpecFields
     };
 
     /// <summary>
-    /// The component file keys that describe a process. If a component has several services (parts), these keys belong in each
-    /// part instead of at the top level.
+    /// The component file keys that describe a process. In a component with several services, they belong under each service
+    /// instead of at the top level.
     /// </summary>
     public static readonly IReadOnlyList<string> ProcessKeys =
     [
@@ -90,7 +90,7 @@ internal static class SpecFields
             Restart = RestartPolicy.Default with { Retries = isScheduled ? 0 : null },
         };
 
-    /// <summary>Resets all fields that can change without a restart.</summary>
+    /// <summary>Returns the spec with default values in all fields that can change without a restart.</summary>
     public static ComponentSpec WithoutHotReloadable(ComponentSpec spec) =>
         Table.Fields.Where(field => field.IsHotReloadable).Aggregate(spec, (rest, field) => field.Reset(rest));
 

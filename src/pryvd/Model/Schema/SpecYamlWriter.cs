@@ -11,8 +11,8 @@ internal static class SpecYamlWriter
     public static YamlMap ToYaml(ComponentSpec spec) => ToYaml(KeyScope.Component, spec, spec.Ports, [ImageSpec.DefaultData]);
 
     /// <summary>
-    /// Converts one service (part) of a component to YAML. The part's ports and hooks are read from the component's spec, where
-    /// they are stored.
+    /// Converts one service of a component to YAML. Its ports and hooks are taken from the parent component's spec, which stores
+    /// them.
     /// </summary>
     public static YamlMap PartToYaml(ComponentSpec parent, ComponentSpec part) =>
         ToYaml(
@@ -25,7 +25,7 @@ internal static class SpecYamlWriter
             []
         );
 
-    /// <summary>Converts the spec of a component, or of one of its services (parts), to YAML.</summary>
+    /// <summary>Converts the spec of a component or of one of its services to YAML.</summary>
     /// <param name="data">The default data paths of a container.</param>
     private static YamlMap ToYaml(KeyScope kind, ComponentSpec spec, IReadOnlyList<PortSpec> ports, IReadOnlyList<string> data)
     {

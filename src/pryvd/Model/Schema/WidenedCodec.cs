@@ -4,10 +4,10 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// Wraps a codec whose set of allowed values was extended after pryvd 0.3. Until 0.6: values that 0.3 nodes reject require
-/// version 4 of the Raft command set.
+/// Wraps the codec of a field that allows more values now than in pryvd 0.3. Until 0.6: the additional values require version 4
+/// of the Raft command set.
 /// </summary>
-/// <param name="codec">The wrapped codec.</param>
+/// <param name="codec">The codec to wrap.</param>
 /// <param name="isLegacyCompatible">Returns true if 0.3 nodes accept the stored value.</param>
 internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible) : FieldCodec<T>
 {
@@ -33,7 +33,9 @@ internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, boo
 
 internal static class WidenedCodecExtensions
 {
-    /// <summary>Wraps a number codec so that values above the limit of version 0.3 require a newer command set version.</summary>
+    /// <summary>
+    /// Wraps a number codec. A value that is too large for pryvd 0.3 is then accepted only if the cluster runs a newer version.
+    /// </summary>
     /// <param name="codec">The codec for the number.</param>
     /// <param name="legacyMax">The highest value that nodes of 0.3 accept.</param>
     public static FieldCodec<int> WithLegacyMax(this FieldCodec<int> codec, int legacyMax) =>

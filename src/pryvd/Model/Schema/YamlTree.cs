@@ -36,7 +36,7 @@ internal sealed record YamlList(SourcePosition At, IReadOnlyList<YamlNode> Items
     public override string Kind => "a list";
 }
 
-/// <summary>A mapping.</summary>
+/// <summary>A YAML mapping of keys to values.</summary>
 /// <param name="Entries">The entries in file order. Keys are unique.</param>
 internal sealed record YamlMap(SourcePosition At, IReadOnlyList<KeyValuePair<YamlText, YamlNode>> Entries) : YamlNode(At)
 {

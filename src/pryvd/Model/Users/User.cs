@@ -17,14 +17,14 @@ public sealed record User(string Component, string Key, string Name, int Home, L
     public InstanceId Instance => new(Component, Home);
 
     /// <summary>
-    /// Log position at which this user was created, in the format of <see cref="UserTombstone.RemovedAt"/>. The position
-    /// distinguishes this user from earlier users with the same name.
+    /// The log position at which this user was created. It tells this user apart from earlier users with the same name. Same
+    /// format as <see cref="UserTombstone.RemovedAt"/>.
     /// </summary>
     public string CreatedAt => StoredCreatedAt ?? UserTombstoneRow.Position(Epoch.First, Changed);
 
     /// <summary>
-    /// The stored value of <see cref="CreatedAt"/>. Null means that the user was created in the cluster's first epoch, at the log
-    /// index <see cref="Changed"/>.
+    /// The stored value of <see cref="CreatedAt"/>. If null, the user was created at log index <see cref="Changed"/>, before any
+    /// cluster recovery.
     /// </summary>
     public string? StoredCreatedAt { get; init; }
 }

@@ -3,9 +3,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Users;
 
-/// <summary>
-/// The payload of an event about users: the user names, and the instance that the users were added to or removed from.
-/// </summary>
+/// <summary>The content of an event that reports added or removed users: their names and the affected instance.</summary>
 public static class UserEvent
 {
     public const string Subject = "user/";
@@ -17,12 +15,11 @@ public static class UserEvent
     public static string SubjectOf(string component, string key) => $"{Subject}{component}/{key}";
 
     /// <summary>
-    /// Returns the identifier that jobs use for a copy of a user's data on an instance other than the one to which the user is
-    /// assigned.
+    /// Returns the name by which jobs refer to an extra copy of a user's data, outside the user's own instance.
     /// </summary>
     public static string CopyOf(InstanceId instance, string key) => $"{Subject}{instance}/{key}";
 
-    /// <summary>Extracts the user's key from an identifier created by <see cref="SubjectOf"/> or <see cref="CopyOf"/>.</summary>
+    /// <summary>Extracts the user's key from a string built by <see cref="SubjectOf"/> or <see cref="CopyOf"/>.</summary>
     public static string KeyOf(string subject) => subject[(subject.LastIndexOf('/') + 1)..];
 
     public static string Write(InstanceId instance, IEnumerable<string> names) =>

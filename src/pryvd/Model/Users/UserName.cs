@@ -7,7 +7,7 @@ namespace Pryvd.Model.Users;
 /// count as the same name, so that one user cannot impersonate another.
 /// </summary>
 /// <param name="Text">The name as shown to operators and passed to hooks.</param>
-/// <param name="Key">The lookup key.</param>
+/// <param name="Key">The normalized form of the name, used for lookups.</param>
 public sealed record UserName(string Text, string Key)
 {
     /// <summary>Maximum length of a user name in UTF-8 bytes, which equals the maximum length of an e-mail address.</summary>
@@ -32,10 +32,7 @@ public sealed record UserName(string Text, string Key)
         return error.Length == 0 ? new UserName(normalized, Skeleton(normalized)) : null;
     }
 
-    /// <summary>
-    /// Returns the lookup key of a name. If one name starts with another, its key also starts with the other's key, so keys can
-    /// be used for prefix searches.
-    /// </summary>
+    /// <summary>Normalizes a name for lookups. Prefixes are preserved, so the result can be used for prefix searches.</summary>
     public static string KeyOf(string text) => Skeleton(NameNormalizer.Normalize(text));
 
     /// <summary>

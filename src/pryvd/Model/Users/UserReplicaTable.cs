@@ -47,10 +47,12 @@ public sealed record UserReplicaTable
 }
 
 /// <summary>A read replica of a user's data on another instance.</summary>
-/// <param name="Key">The user's key.</param>
+/// <param name="Key">The lookup key of the user's name.</param>
 /// <param name="Name">The user's name.</param>
 /// <param name="To">Ordinal of the instance that stores the replica.</param>
-/// <param name="Part">The replicated subset of the data, as defined by the component, or empty for all data.</param>
+/// <param name="Part">
+/// The name of the subset of the user's data to replicate, as the component defines it. Empty for all data.
+/// </param>
 public sealed record UserReplica(string Component, string Key, string Name, int To, string Part, LogIndex Changed)
 {
     public InstanceId Instance => new(Component, To);

@@ -11,8 +11,8 @@ namespace Pryvd.Model.Users;
 /// <param name="RemovedAt">Log position of the removal, in a form that sorts as text.</param>
 /// <param name="TimeMs">Cluster time of the removal.</param>
 /// <param name="IsDeletionPending">
-/// Whether the instance still had the user's data after the user was removed. This happens if the instance was not running, or if
-/// it stored a read replica of that data.
+/// True if the user's data was not deleted when the user was removed. This happens if the instance was not running, or if it held
+/// only a read replica of the data.
 /// </param>
 public sealed record UserTombstone(
     InstanceId Instance,
@@ -24,8 +24,7 @@ public sealed record UserTombstone(
 )
 {
     /// <summary>
-    /// Creates the single summary record that replaces an instance's old records of removed users (tombstones) when they are
-    /// pruned.
+    /// Creates one summary record that replaces an instance's old records of removed users when those are deleted.
     /// </summary>
     public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) =>
         new(

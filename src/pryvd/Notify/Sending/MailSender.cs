@@ -9,7 +9,6 @@ using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>Sends a message by mail.</summary>
 internal static class MailSender
 {
     private const int DefaultPort = 25;

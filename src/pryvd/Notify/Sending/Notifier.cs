@@ -45,7 +45,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     /// <summary>Monotonic time since this notifier was started.</summary>
     private TimeSpan Elapsed => host.Clock.GetElapsedTime(_started);
 
-    /// <summary>Sends notifications until this node's cluster session ends.</summary>
+    /// <summary>Sends notifications until this node stops taking part in the cluster.</summary>
     public async Task RunAsync()
     {
         using var sender = new NotificationSender(run);
@@ -116,8 +116,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var items = ReceiverSetting.In(state.Vars).ToList();
         await RemoveDeletedReceiversAsync(state, items);
 
-        // Record incidents only if the cluster version already supports them. The version is not raised for this purpose, because
-        // that would prevent a downgrade.
+        // Write the alert history only if the cluster version already supports it. Raising the version just for this would
+        // prevent a downgrade.
         var mayRecord = state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
         if (items.Count == 0 && !mayRecord)
         {
@@ -196,8 +196,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     }
 
     /// <summary>
-    /// Returns the delivery state for a receiver. When the receiver's setting changes, the record of sent notifications is
-    /// preserved. An unreadable setting is retried like an unreachable receiver.
+    /// Returns the delivery state of a notification receiver. If the receiver's settings changed, the list of notifications
+    /// already sent is kept. Settings that cannot be read are retried with the same delay as a failed delivery.
     /// </summary>
     private async Task<ReceiverSession> GetSessionAsync(ClusterState state, ExtraVar item)
     {
@@ -219,7 +219,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             || (setting is not null && scheduler.Current.IsSettingUnreadable)
         )
         {
-            // Clear the delivery error, because it occurred with the receiver's previous setting.
+            // The receiver's configuration has changed, so its last delivery error no longer applies.
             scheduler.OnReachable();
         }
 
@@ -314,7 +314,9 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
     }
 
-    /// <summary>Whether the periodic call to the receiver is due. A new critical alert makes it due immediately.</summary>
+    /// <summary>
+    /// Whether it is time for the periodic call to the alert receiver. A new critical alert triggers the call immediately.
+    /// </summary>
     private bool IsRepeatDue(ReceiverSession receiver, Func<Notice, bool> wants, TimeSpan now) =>
         receiver.RepeatedAt is null
         || now - receiver.RepeatedAt >= RepeatInterval
@@ -366,7 +368,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         return LeaderCalls.ProposeAsync(session, envelope);
     }
 
-    /// <summary>This leader's delivery state for one receiver.</summary>
+    /// <summary>The leader's state for delivering notifications to one receiver.</summary>
     /// <param name="Setting">The receiver's setting, or null while it cannot be read.</param>
     private sealed record ReceiverSession(string Name, ReceiverSetting? Setting, long Version, NotificationScheduler Scheduler)
     {

@@ -18,21 +18,21 @@ public static class BackupJob
 
     private const string Name = "backup";
 
-    /// <summary>The names of the items to back up. Items before index <see cref="DoneCount"/> are finished.</summary>
+    /// <summary>The names of the instances and users to back up. The first <see cref="DoneCount"/> are finished.</summary>
     private static readonly JobField<IReadOnlyList<string>> SubjectNames = JobField.List("what");
     private static readonly JobField<long> DoneCount = JobField.Integer("at");
     private static readonly JobField<string> Failures = JobField.Text("failed");
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
 
     /// <summary>
-    /// The result of each finished backup item, encoded as one character per item. Unlike the texts in <see cref="Failures"/> and
-    /// <see cref="Inconsistent"/>, this field is never truncated.
+    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/> and <see cref="Inconsistent"/>, this
+    /// field is never truncated.
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
     private const char InconsistentResult = 't';
     private const char FailedResult = 'f';
-    private const string ReasonNotKept =
+    private const string ReasonNotRecorded =
         "the reason was not recorded, because too many backups had problems; 'pryvd backup create' retries the backup";
     private const int MaxFailuresLength = 2_000;
 
@@ -192,8 +192,8 @@ public static class BackupJob
     }
 
     /// <summary>
-    /// Checks that the backup repository satisfies the component's data residency restriction ('stays_in'). The repository's
-    /// location is known only if it is a folder on a node.
+    /// Checks that the backup repository is in a location that the component's 'stays_in' setting allows. The location is known
+    /// only for a folder on a node.
     /// </summary>
     /// <returns>Why the data must not go to the repository, or null if it may.</returns>
     private static string? ResidencyViolation(ClusterState state, string name, NodeId home)
@@ -223,9 +223,9 @@ public static class BackupJob
         && input.Waited < TimeSpan.FromMilliseconds(assignment.Spec.MaxStopMs) + StopMargin;
 
     /// <summary>
-    /// Checks the progress of the current item's backup. The job fails if the cluster's epoch has changed, which means that the
-    /// cluster was restored from a backup. That backup contains the unfinished job that created it, and this job must not resume
-    /// after the restore.
+    /// Checks the progress of the running backup. Fails the job if the cluster has been restored since the job started, which
+    /// changes the cluster's epoch. A cluster backup includes the unfinished job that created it, and that job must not resume
+    /// after a restore.
     /// </summary>
     private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
         !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal)
@@ -319,7 +319,7 @@ public static class BackupJob
     }
 
     /// <summary>
-    /// Returns the items whose latest backup attempt failed, each with the reason. Instances that no longer exist are omitted.
+    /// Returns the name and the error of everything whose latest backup failed. Instances that no longer exist are omitted.
     /// </summary>
     public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state)
     {
@@ -334,7 +334,7 @@ public static class BackupJob
                     && (!InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null)
                 )
                 {
-                    yield return (name, FailureOf(job, name) ?? ReasonNotKept);
+                    yield return (name, FailureOf(job, name) ?? ReasonNotRecorded);
                 }
             }
         }
@@ -348,7 +348,7 @@ public static class BackupJob
             return job;
         }
 
-        // The warning omits the size and the id of the backup, which precede the explanation.
+        // The result text starts with the backup's size and id. Keep only the explanation that follows them.
         var explanation = result.Detail.Split("; ", 2)[^1].ReplaceLineEndings(" ");
         return job.With(Inconsistent, Clip.To($"{job.Get(Inconsistent)}\n{name} is {explanation}".Trim('\n'), MaxFailuresLength));
     }
@@ -357,8 +357,8 @@ public static class BackupJob
         result.Code == WorkResult.InconsistentBackup || LegacyPhrases.SaysInconsistentBackup(result.Detail);
 
     /// <summary>
-    /// Returns one result character per finished item. Leaders before version 0.5 record only the failure reasons, so missing
-    /// results are derived from those reasons.
+    /// Returns the results of the finished backups, one character each. Leaders before version 0.5 record only failure reasons,
+    /// so missing results are derived from those.
     /// </summary>
     private static string ResultsOf(Job job)
     {
@@ -399,7 +399,9 @@ public static class BackupJob
 
     public static string DisplayName(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 
-    /// <summary>Returns the component and user key if the backup item is a user, otherwise null.</summary>
+    /// <summary>
+    /// If the name refers to one user's backup, returns the component and the user's key. Otherwise returns null.
+    /// </summary>
     public static (string Component, string Key)? UserOf(string name) =>
         name.Split('/') is [_, var component, var key] && name.StartsWith(UserEvent.Subject, StringComparison.Ordinal)
             ? (component, key)

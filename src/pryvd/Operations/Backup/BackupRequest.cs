@@ -8,7 +8,7 @@ using User = Pryvd.Model.Users.User;
 
 namespace Pryvd.Operations;
 
-/// <summary>Expands a backup request into individual instances and users.</summary>
+/// <summary>Turns a backup request into a list of the instances and users to back up.</summary>
 internal static class BackupRequest
 {
     /// <summary>Checks that backups are configured.</summary>

@@ -6,8 +6,8 @@ namespace Pryvd.Operations;
 public static class RetentionSpan
 {
     /// <summary>
-    /// Extra days added to the backup retention period. They allow for a node that stays offline for up to this long and then
-    /// returns with old data on its disk.
+    /// Extra days added to the backup retention period, because a node may be offline for this long and then return with old data
+    /// on its disk.
     /// </summary>
     private const int DaysOfDisks = 183;
 
@@ -30,8 +30,8 @@ public static class RetentionSpan
     }
 
     /// <summary>
-    /// Returns the maximum number of days that one period of a retention rule (such as "weekly") covers. For the "last" rule,
-    /// backups are assumed to be manual or daily.
+    /// Returns the maximum length in days of a retention period, such as 7 for "weekly". The "last" rule counts as one day,
+    /// assuming manual or daily backups.
     /// </summary>
     private static int DaysOf(string age) =>
         age switch

@@ -5,31 +5,27 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Copies data into the instances of a newly cloned component, one at a time, and waits until they are healthy. The cluster's
-/// planner first assigns the instances to nodes without starting them. It starts each instance once its data has arrived. If the
-/// data cannot be copied, the clone is deleted.
+/// Copies data into the instances of a new clone, one at a time, and waits until they are healthy. Each instance is first placed
+/// on a node, and starts once its data has arrived. If copying fails, the clone is deleted.
 /// </summary>
 public static class CloneJob
 {
-    /// <summary>
-    /// The data source name that selects the original instance's current data, rather than a backup or an older copy.
-    /// </summary>
+    /// <summary>The source name that means: clone from the instance's current data, not from a backup or an older copy.</summary>
     public const string Live = "live";
 
     private const string SnapshotStep = "snapshot";
 
-    /// <summary>The name of the clone.</summary>
     internal static readonly JobField<string> CloneName = JobField.Text("clone");
 
     /// <summary>
-    /// The data source for each instance of the clone: <see cref="Live"/>, a <see cref="CopySource"/> or the id of a backup.
+    /// Where each instance of the clone gets its data from: <see cref="Live"/>, a <see cref="CopySource"/> or the id of a backup.
     /// </summary>
     private static readonly JobField<IReadOnlyList<string>> Sources = JobField.List("sources");
 
     /// <summary>The number of the clone's instances whose data has been copied so far.</summary>
     private static readonly JobField<long> Filled = JobField.Integer("filled");
 
-    /// <summary>The data copy or backup that is currently being copied into one of the clone's instances.</summary>
+    /// <summary>The source from which one of the clone's instances is currently being filled: a data copy or a backup.</summary>
     private static readonly JobField<string> Source = JobField.Text("copy");
 
     /// <summary>A notice for the operator about the copied data.</summary>
@@ -41,9 +37,7 @@ public static class CloneJob
     /// <summary>How long a node may keep retrying a failed start before the job treats the start as failed.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// The job steps that create the clone and copy its data. A rehearsal (a trial update on a clone) starts with the same steps.
-    /// </summary>
+    /// <summary>The steps that create a clone and copy its data. A trial update on a clone starts with the same steps.</summary>
     internal static readonly IReadOnlyList<JobStep> CopySteps =
     [
         new("place", Place, Delete),
@@ -55,7 +49,7 @@ public static class CloneJob
     public static readonly JobKind Kind = new("clone", [.. CopySteps, new("start", Start)]);
 
     /// <summary>Returns the state change that creates both the cloned component and the job that copies its data.</summary>
-    /// <param name="sources">One source for each instance, or none if the component keeps no data.</param>
+    /// <param name="sources">The data source for each instance of the clone. Empty if the component keeps no data.</param>
     public static JobChange Create(ComponentSpec clone, IReadOnlyList<string> sources)
     {
         var job = new Job
@@ -261,8 +255,8 @@ public static class CloneJob
 
     /// <summary>Assigns a task to a node and waits for the result. If the task fails, the job is rolled back.</summary>
     /// <param name="onDone">
-    /// Called when the task has succeeded. Its arguments are the job, with the finished task removed, and the result that the
-    /// node reported.
+    /// Called when the task has succeeded. Receives the job (with the finished task cleared) and the result that the node
+    /// reported.
     /// </param>
     private static StepResult Await(Job job, StepInput input, JobWork task, string activity, Func<Job, string, StepResult> onDone)
     {

@@ -10,7 +10,7 @@ namespace Pryvd.Operations;
 /// <summary>
 /// Validates a request to clone a component or to try an update on a clone (a rehearsal), and converts the request into a job.
 /// </summary>
-/// <param name="Current">The spec of the component version that currently uses the data to be cloned.</param>
+/// <param name="Current">The spec of the version that currently runs on the data to be cloned.</param>
 /// <param name="Next">For a rehearsal (a trial update on a clone), the new spec to try. Otherwise null.</param>
 internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Current, ComponentSpec? Next)
 {
@@ -24,7 +24,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
 
     public string Name => Next is null ? Request.Name : RehearsalJob.CloneNameOf(Current.Name);
 
-    /// <summary>Why the clone cannot be isolated, or null if it can.</summary>
+    /// <summary>Why the clone cannot be cut off from the network and the host's files, or null if it can.</summary>
     public string? IsolationObstacle => Clones.FindIsolationObstacle(Current) ?? Clones.FindIsolationObstacle(Next ?? Current);
 
     /// <param name="files">The component specs parsed from the files in the request.</param>
@@ -53,7 +53,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             throw Errors.Invalid($"The files do not define the component {name}.");
         }
 
-        // Use the spec assigned to the instance. During an update, the data may still belong to the component's previous version.
+        // Use the instance's own spec. During an update, its data may still belong to the previous version.
         var current = BackupJob.SourceAssignment(state, new InstanceId(component.Name, 0))?.Spec ?? component.Spec;
         return new CloneRequest(request, current with { Count = component.Spec.Count }, next);
     }

@@ -4,9 +4,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Tests an update on a temporary clone of a component. The clone first runs the current version, because a <c>release</c> hook
-/// expects the old version to be running. The planner then updates the clone just as it would update the original. Finally, the
-/// job deletes the clone.
+/// Tests an update on a temporary clone of a component. The clone starts with the current version, because a <c>release</c> hook
+/// expects that to be running. The clone is then updated as the original would be, and finally deleted.
 /// </summary>
 public static class RehearsalJob
 {
@@ -16,7 +15,7 @@ public static class RehearsalJob
     private const string NameSuffix = "-rehearsal";
     private const string OutputStep = "output";
 
-    /// <summary>The clone's spec for the version under test. It is stored in the job until it is applied.</summary>
+    /// <summary>The job field that holds the clone's spec for the version being tested, until that spec is applied.</summary>
     private static readonly JobField<string> NextSpec = JobField.Text("next_spec");
 
     private static readonly JobField<long> AppliedAtMs = JobField.Integer("applied_ms");
@@ -36,8 +35,8 @@ public static class RehearsalJob
     public static string CloneNameOf(string component) =>
         component[..Math.Min(component.Length, SpecLimits.NameCharacters - NameSuffix.Length)] + NameSuffix;
 
-    /// <summary>Converts a new clone job into a rehearsal job, which also tests an update on the clone.</summary>
-    /// <param name="next">The spec of the clone with the new version.</param>
+    /// <summary>Extends a new job that clones a component, so that the job also tests an update on the clone.</summary>
+    /// <param name="next">The clone's spec, updated to the version that is being tested.</param>
     public static JobChange Create(JobChange clone, ComponentSpec next, bool keepsClone) =>
         clone with
         {
@@ -98,8 +97,8 @@ public static class RehearsalJob
             return halted.Detail;
         }
 
-        // The cluster's planner normally enforces an update deadline for each instance. This overall timeout is needed for
-        // updates that the planner does not monitor.
+        // The planner normally enforces an update deadline for each instance, but it does not monitor every update. So apply an
+        // overall timeout as well.
         var policy = clone.Spec.EffectiveUpdatePolicy;
         var releaseMs = clone.Spec.Hooks.GetValueOrDefault(HookNames.Release)?.TimeoutMs ?? 0;
         var limitMs = releaseMs + ((clone.Spec.Count + 1L) * (policy.DeadlineMs + policy.HealthyForMs));
@@ -107,8 +106,8 @@ public static class RehearsalJob
     }
 
     /// <summary>
-    /// Records the result of the trial update and chooses the instance whose logs are shown. This is the instance that failed or,
-    /// if none failed, the instance that ran the release hook.
+    /// Records the result of the trial update and chooses one instance whose logs to show: the one that failed, or else the one
+    /// that ran the 'release' hook.
     /// </summary>
     private static StepResult Conclude(Job job, StepInput input, Component clone, string failure)
     {
@@ -118,8 +117,8 @@ public static class RehearsalJob
     }
 
     /// <summary>
-    /// Asks the node to copy the clone's last log lines into the job's output, so that they remain after the clone is deleted.
-    /// The finished task is left in the job's record, so that a client watching the job keeps reading output from that node.
+    /// Asks the node to copy the clone's last log lines into the job's output before the clone is deleted. The finished task
+    /// stays in the job, so that a watching client keeps reading output from that node.
     /// </summary>
     private static StepResult CollectOutput(Job job, StepInput input)
     {

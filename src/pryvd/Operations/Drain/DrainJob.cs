@@ -31,7 +31,7 @@ public static class DrainJob
             .With(AcceptsLoss, acceptsLoss);
 
     /// <summary>
-    /// Returns the instances that must leave the node: instances that can run elsewhere, and primaries that can switch over to a
+    /// Returns the instances that must leave the node: those that can run elsewhere, and primaries that can hand their role to a
     /// replica.
     /// </summary>
     internal static IReadOnlyList<string> InstancesToMove(ClusterState state, Node node) =>
@@ -108,8 +108,8 @@ public static class DrainJob
     }
 
     /// <summary>
-    /// Returns an instance whose standby copy must still be moved off this node, or null. A standby copy is ignored if no other
-    /// node could store it.
+    /// Returns an instance whose standby copy must still be moved off this node, or null. Copies that no other node could store
+    /// are ignored.
     /// </summary>
     private static Assignment? AwaitedStandby(StepInput input, Node node)
     {

@@ -45,8 +45,8 @@ public static class DrainMoves
     public static Job CreateJob(Assignment assignment) => MoveJob.Create(assignment.Instance, to: null).With(Automatic, true);
 
     /// <summary>
-    /// Whether another attempt to move the instance may start. The retry delay applies only after an automatic move, because a
-    /// move that an operator requested is unrelated to this drain.
+    /// Whether the drain may try again to move the instance. The retry delay applies only if the last move was automatic, not if
+    /// an operator requested it.
     /// </summary>
     private static bool IsRetryDue(ClusterState state, Job? last, long timeMs) =>
         last is null or { State: JobState.Done }

@@ -9,7 +9,7 @@ internal static class PreviousNodeState
     /// <summary>Returns the node's state or, if the node is unresponsive, the state that it will return to.</summary>
     public static NodeState Desired(Node node) => (node.IsUnresponsive ? node.PreviousState : node.State) ?? NodeState.Ready;
 
-    /// <summary>Returns the node's desired state in the form that <see cref="Restore"/> reads.</summary>
+    /// <summary>Returns the node's desired state as text, so that <see cref="Restore"/> can set it again later.</summary>
     public static string Capture(Node node) =>
         Desired(node) switch
         {
@@ -18,7 +18,7 @@ internal static class PreviousNodeState
             _ => node.Cordoned ? NodeActions.Cordon : NodeActions.Restore,
         };
 
-    /// <summary>Returns the node actions that restore the state that the node had before the job.</summary>
+    /// <summary>Returns the actions that put the node back into its state from before the job.</summary>
     public static IReadOnlyList<JobNodeAction> Restore(Node node, string before)
     {
         if (before == Capture(node))

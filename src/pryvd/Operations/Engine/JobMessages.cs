@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Pryvd.Operations;
 
-/// <summary>Formatting helpers for job messages.</summary>
 internal static class JobMessages
 {
     private const int MaxListed = 5;

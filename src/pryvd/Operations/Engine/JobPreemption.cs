@@ -6,7 +6,7 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Ends jobs whose instance is on a dead node, so that they do not delay a failover. Such a job can neither finish nor undo its
-/// steps. If the node comes back, the node deletes partially copied data and resumes frozen writes by itself.
+/// steps. If the node returns, it deletes partial copies and resumes frozen writes by itself.
 /// </summary>
 public static class JobPreemption
 {
@@ -19,13 +19,13 @@ public static class JobPreemption
             return null;
         }
 
-        // A failover job is ended early only if it has already moved the instance and the new node has also died.
+        // Interrupt a failover job only if it has already moved the instance, which means that the new node has died too.
         var isPendingFailover = job.Kind == FailoverJob.Kind.Name && assignment.HomeJob != job.Id;
         return isPendingFailover ? null : job;
     }
 
     /// <summary>
-    /// Returns the job's record after its lock on the instance is released. A backup job continues; any other job fails.
+    /// Takes the instance away from a job and returns the updated job. A backup job continues; any other job fails.
     /// </summary>
     public static Job Preempt(ClusterState state, Job job, Assignment assignment)
     {

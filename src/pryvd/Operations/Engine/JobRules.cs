@@ -47,8 +47,8 @@ public static class JobRules
     {
         if (job.State == JobState.Halted && IsLost(job, input))
         {
-            // The instance's node was removed from the cluster, so the job has nothing left to do but end. Do not wait for an
-            // operator's approval.
+            // The instance's node was removed from the cluster, so the job can only end. End it without waiting for an operator's
+            // approval.
             return Next(Approve(job), input) is { Job.IsOpen: false } end ? end : null;
         }
 
@@ -95,10 +95,12 @@ public static class JobRules
             Message = "",
         };
 
-    /// <summary>Returns the lock name that reserves an instance for one job.</summary>
+    /// <summary>Returns the name of the lock that a job takes on an instance.</summary>
     public static string SubjectOf(InstanceId instance) => $"{InstanceSubject}{instance}";
 
-    /// <summary>Returns the instance that a job's lock name refers to, or null if the lock is not for an instance.</summary>
+    /// <summary>
+    /// Returns the instance that a job's lock applies to, or null if the lock is for something else, such as a user.
+    /// </summary>
     public static InstanceId? InstanceOf(string subject) =>
         subject.StartsWith(InstanceSubject, StringComparison.Ordinal)
         && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance)
@@ -113,7 +115,7 @@ public static class JobRules
     }
 
     /// <summary>
-    /// Returns the job's record after an operator cancels it, or null if the job has reached a step that cannot be undone.
+    /// Returns the job as it is after an operator cancels it, or null if it has reached a step that cannot be undone.
     /// </summary>
     /// <param name="stopNow">Whether a running command is stopped instead of awaited.</param>
     public static Job? Cancel(ClusterState state, Job job, bool stopNow)
@@ -199,8 +201,8 @@ public static class JobRules
     }
 
     /// <summary>
-    /// Starts the job's next step in the same state change as the step that just finished. If the finished step changed nodes,
-    /// instances or users, the next step waits until those changes are applied.
+    /// Starts the job's next step right away, in the same transaction. If the finished step changed nodes, instances or users,
+    /// the next step instead waits until those changes are applied.
     /// </summary>
     private static JobChange StartNextStep(Job job, StepResult result, StepInput input) =>
         result.Nodes.Count + result.Instances.Count + result.Users.Count == 0
@@ -240,8 +242,7 @@ public static class JobRules
         };
 
     /// <summary>
-    /// Returns the state change for a job whose current step has not finished. Returns null if the step did not change the job's
-    /// record, its message, or any node, instance or user.
+    /// Returns what to record for a job whose current step is still running, or null if the step has changed nothing.
     /// </summary>
     private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
         result.Job is not null
@@ -265,7 +266,7 @@ public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 /// <param name="Undo">Undoes the step, even if it was only partly done. Null if there is nothing to undo.</param>
 /// <param name="IsFinal">From this step on, the job cannot be cancelled.</param>
 /// <param name="LocksSubjects">During this step, nothing else may start, stop or move the job's instances.</param>
-/// <param name="LocksOtherSubjects">If true, all of the job's instances except the first are locked during this step.</param>
+/// <param name="LocksOtherSubjects">During this step, lock every instance of the job except the first.</param>
 public sealed record JobStep(
     string Name,
     Func<Job, StepInput, StepResult> Do,

@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>The cluster information that a job step reads, in addition to the job's own record.</summary>
+/// <summary>Everything that a job step may read about the cluster.</summary>
 public sealed record StepInput
 {
     public required ClusterState State { get; init; }
@@ -28,8 +28,8 @@ public sealed record StepInput
     public Func<NodeId, bool> IsResponsive { get; init; } = _ => false;
 
     /// <summary>
-    /// For a node that has stopped reporting, returns the time since all of its leases are certain to have expired. Returns zero
-    /// for any other node.
+    /// Returns how long ago all leases of a node that has stopped reporting were certain to have expired. Returns zero for any
+    /// other node.
     /// </summary>
     public Func<NodeId, TimeSpan> FencedFor { get; init; } = _ => TimeSpan.Zero;
 
@@ -42,7 +42,7 @@ public sealed record StepInput
     /// <summary>Returns the replication position of an instance, or null if it has not reported one.</summary>
     public Func<Assignment, ReplicaPosition?> PositionOf { get; init; } = _ => null;
 
-    /// <summary>Returns the reported status of an instance's standby, or null if there is none.</summary>
+    /// <summary>Returns the reported status of an instance's standby copy, or null if there is none.</summary>
     public Func<Assignment, StandbyCopy?> StandbyOf { get; init; } = _ => null;
 
     /// <summary>Whether an instance on a dead node is certain to have stopped.</summary>
@@ -80,8 +80,8 @@ public sealed record StepInput
         || !component.Spec.Has(assignment.Instance);
 
     /// <summary>
-    /// Creates a job's request to act on an instance, such as stopping it. The request includes the versions of the records that
-    /// the job step read.
+    /// Creates a request to act on an instance, for example to stop it. The request records the current versions of the component
+    /// and of the instance's assignment.
     /// </summary>
     public JobDecision Decide(Assignment assignment, string action, string reason) =>
         new(assignment.Instance, action, reason)
@@ -91,8 +91,8 @@ public sealed record StepInput
         };
 
     /// <summary>
-    /// Returns the action which records that the instance's data was replaced. The action marks existing copies of the data as
-    /// outdated. Call this after a job has replaced the data and before the instance starts.
+    /// Returns the action that marks all existing copies of the instance's data as outdated. Call it after a job has replaced the
+    /// data, before the instance starts.
     /// </summary>
     public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>
         DataHistories.AreKnown(State) ? [Decide(assignment, JobDecision.Replace, reason)] : [];

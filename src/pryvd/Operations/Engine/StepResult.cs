@@ -8,7 +8,8 @@ namespace Pryvd.Operations;
 public sealed record StepResult(StepOutcome Outcome, string Message)
 {
     /// <summary>
-    /// The job record with the step's changes to its values and its task for a node, or null if nothing changed.
+    /// The updated job record, or null if the step did not change it. A step may change the job's stored values and the task that
+    /// the job gives to a node.
     /// </summary>
     public Job? Job { get; init; }
 
@@ -18,19 +19,19 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// <summary>Instance changes that are applied atomically with the step.</summary>
     public IReadOnlyList<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Reassignments of application users to other instances that are applied atomically with the step.</summary>
+    /// <summary>Moves of application users to other instances. They are committed together with the job step.</summary>
     public IReadOnlyList<UserHomeChange> Users { get; init; } = [];
 
-    /// <summary>The instances, or the cluster state, that the step backed up.</summary>
+    /// <summary>The names of what this step backed up: instances, or the cluster state.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
     /// <summary>
-    /// A change to the component clone that the job works on, or null. A step returns the change together with the outcome
-    /// 'wait', and both are applied atomically.
+    /// A change to the cloned component that the job works on, or null. It is returned with the outcome 'wait', and both are
+    /// applied atomically.
     /// </summary>
     public CloneChange? CloneChange { get; init; }
 
-    /// <summary>The step to continue with, or null for the next one in the list.</summary>
+    /// <summary>The name of the job step to run next, or null to run the steps in their normal order.</summary>
     public string? NextStep { get; init; }
 
     public static StepResult Done(string message = "") => new(StepOutcome.Done, message);
@@ -51,7 +52,7 @@ public enum StepOutcome
     /// <summary>The job continues only after an operator approves it.</summary>
     AwaitApproval,
 
-    /// <summary>Leadership is transferred, and the new leader evaluates the step again.</summary>
+    /// <summary>Another node must become the leader, and then runs the step again.</summary>
     HandOver,
 
     /// <summary>The step failed. An operator decides whether to retry it.</summary>

@@ -3,8 +3,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Helpers for job steps that run a task on a node. The task is assigned once and awaited. A failed task is assigned again only
-/// if an operator retries the job.
+/// Helpers for job steps that run a task on a node and wait for the result. A failed task runs again only if an operator retries
+/// the job.
 /// </summary>
 internal static class WorkStep
 {
@@ -54,8 +54,8 @@ internal static class WorkStep
     }
 
     /// <summary>
-    /// Like <see cref="End"/>, but stops a running data transfer instead of waiting for it to finish. The node deletes the
-    /// partially copied data when the job has ended.
+    /// Like <see cref="End"/>, but aborts a running data transfer instead of waiting for it. The node deletes the partial copy
+    /// after the job ends.
     /// </summary>
     public static StepResult Stop(Job job, StepInput input) =>
         job.Work is { Stop: false } work
@@ -66,8 +66,8 @@ internal static class WorkStep
             : End(job, input);
 
     /// <summary>
-    /// Waits for the node's task to finish, so that a cancelled job leaves nothing running. If an immediate stop was requested,
-    /// does not wait for an unresponsive node.
+    /// Waits for the node's task to finish, so that a cancelled job leaves nothing running. If the operator asked for an
+    /// immediate stop, an unresponsive node is not waited for.
     /// </summary>
     public static StepResult End(Job job, StepInput input)
     {

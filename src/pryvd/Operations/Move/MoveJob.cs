@@ -31,9 +31,7 @@ public static class MoveJob
     private static readonly JobField<string> From = Job.From;
     private static readonly JobField<string> To = JobField.Text("to");
 
-    /// <summary>
-    /// How long the copy step waits for an unresponsive node, which may be restarting, before the move is rolled back.
-    /// </summary>
+    /// <summary>How long to wait for an unresponsive node, which may be restarting, before the move is rolled back.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromMinutes(30);
 
     /// <summary>How long the move waits for an unresponsive node once the instance has been stopped.</summary>
@@ -65,8 +63,8 @@ public static class MoveJob
         }.With(To, to ?? "");
 
     /// <summary>
-    /// Whether the move has reached its last copy pass. For this pass, the source node waits until the instance has stopped
-    /// before it sends data.
+    /// Whether the move is copying the data for the last time. In this step, the source node sends data only after the instance
+    /// has stopped.
     /// </summary>
     public static bool IsFinalPass(Job job) => job is { Step: "switch", State: JobState.Running };
 
@@ -85,8 +83,8 @@ public static class MoveJob
     public static Node? SourceOf(ClusterState state, Job job) => state.Nodes.FindActive(job.Get(From));
 
     /// <summary>
-    /// Returns the assignment to use when choosing the target node. The data residency restriction ('stays_in') is removed if the
-    /// job is allowed to ignore it.
+    /// Returns the assignment to use when choosing the target node of a move. Its 'stays_in' location restriction is removed if
+    /// this move may ignore it.
     /// </summary>
     public static Assignment ForPlacement(Job job, Assignment assignment) =>
         job.Get(MayLeave) ? assignment with { Spec = assignment.Spec with { StaysIn = "" } } : assignment;
@@ -310,7 +308,10 @@ public static class MoveJob
             : StepResult.Wait(job.Message);
     }
 
-    /// <summary>Runs a step with the job's assignment and target node. Rolls back if either no longer exists.</summary>
+    /// <summary>
+    /// Looks up the instance being moved and its target node, and runs the step with them. If either no longer exists, the move
+    /// is rolled back.
+    /// </summary>
     private static StepResult WithAssignmentAndTarget(Job job, StepInput input, Func<Assignment, Node, StepResult> step)
     {
         var running = input.State.Running;

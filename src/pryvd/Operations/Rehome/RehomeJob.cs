@@ -5,9 +5,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Assigns an instance that has lost its data to an active node. The instance does not start automatically, because it must never
-/// start with an empty data folder without an operator's consent (invariant 11 in docs/promises.md). The operator must first
-/// supply a backup or a data folder, or confirm an empty start.
+/// Assigns an instance whose data was lost to a working node. The instance stays stopped until an operator supplies a backup or a
+/// data folder, or confirms an empty start. It must never start empty without consent (invariant 11 in docs/promises.md).
 /// </summary>
 public static class RehomeJob
 {

@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Identifies an older copy of an instance's data folder on a node as the source of a restore. The job stores this value as text,
-/// in the field that otherwise holds a backup id.
+/// A restore source that is an old copy of an instance's data on some node, instead of a backup. The restore job stores it as
+/// text in place of the backup id.
 /// </summary>
 public sealed record CopySource(NodeId Node, string Id)
 {

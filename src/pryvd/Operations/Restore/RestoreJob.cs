@@ -14,20 +14,21 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class RestoreJob
 {
-    /// <summary>The mode of <see cref="JobWork.Put"/> that undoes a restore by reinstating the previous data.</summary>
+    /// <summary>The mode of <see cref="JobWork.Put"/> that undoes a restore and puts the previous data back.</summary>
     public const string Back = "back";
 
     /// <summary>
-    /// The mode of <see cref="JobWork.Put"/> that moves the current data aside and leaves an empty data folder.
+    /// An option of the <see cref="JobWork.Put"/> task: move the instance's current data aside and leave its data folder empty.
     /// </summary>
     public const string Empty = "empty";
 
     /// <summary>
-    /// A special value in place of a backup id. It selects the data snapshot that the standby node took before the last update.
+    /// Passed instead of a backup id to restore the snapshot that was taken before the component's last update. That snapshot is
+    /// on the standby node.
     /// </summary>
     public const string PreUpdate = "kept";
 
-    /// <summary>The mode of <see cref="JobWork.Put"/> that replaces the instance's data folder with the fetched data.</summary>
+    /// <summary>The <see cref="JobWork.Put"/> mode that replaces the instance's data with the downloaded data.</summary>
     public const string Restored = "restored";
 
     private const string Name = "restore";
@@ -42,12 +43,12 @@ public static class RestoreJob
     /// <summary>The hooks that have already run on the restored data.</summary>
     private static readonly JobField<IReadOnlyList<string>> HooksRun = JobField.List("ran");
 
-    /// <summary>The job field that stores when the pre-update snapshot was taken, in cluster time.</summary>
+    /// <summary>When the data snapshot before the update was taken, in cluster time.</summary>
     private static readonly JobField<long?> CopyMs = JobField.OptionalInteger("copy_ms");
 
     /// <summary>
-    /// A flag that is set once the job has restored the data from before an update. If the job fails after that, it does not put
-    /// back the data written since the update.
+    /// Set once the job has restored the data from before an update. From then on, a failure of the job does not bring the newer
+    /// data back.
     /// </summary>
     private static readonly JobField<bool> RolledBack = JobField.Flag("rolled_back");
 
@@ -72,7 +73,7 @@ public static class RestoreJob
             ),
             new("start", Start, IsFinal: true, LocksOtherSubjects: true),
             new("follow", ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
-            // These steps run only if the restore failed.
+            // The following steps run only if the restore failed.
             new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
             new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
         ]
@@ -106,8 +107,8 @@ public static class RestoreJob
         );
 
     /// <summary>
-    /// Returns the time of the pre-update snapshot that the job fetches. Nodes may store snapshots from different updates, so the
-    /// time is used to pick the right one.
+    /// Returns when the snapshot to be restored was taken. Nodes may store snapshots from several updates, and the time
+    /// identifies the right one.
     /// </summary>
     public static long SnapshotTimeOf(Job job) =>
         job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate]
@@ -257,8 +258,8 @@ public static class RestoreJob
         });
 
     /// <summary>
-    /// Completes the result of a step that has rolled back the instance's data. Records the time range of the discarded writes,
-    /// and marks any pending data rollback as complete.
+    /// Adds to a step's result that the instance's data was rolled back. Records the time range of the discarded writes, and
+    /// marks any pending data rollback as done.
     /// </summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
     {
@@ -354,7 +355,7 @@ public static class RestoreJob
 
     /// <summary>
     /// Runs the post-restore hooks once the instance is running. A container's check hook cannot run earlier, because it runs
-    /// inside the container. The node has already run the 'thaw' hook, before it reported the instance as healthy.
+    /// inside the container. The 'thaw' hook has already run by now, before the instance was reported healthy.
     /// </summary>
     private static StepResult Check(Job job, StepInput input, Assignment assignment, string message)
     {
@@ -400,7 +401,8 @@ public static class RestoreJob
             yield return HookNames.CheckRestore;
         }
 
-        // Until 0.6: a node of version 0.4 does not run the 'thaw' hook after a restore by itself, so the job must request it.
+        // Until 0.6: nodes running version 0.4 do not run the 'thaw' hook automatically after a restore, so request it
+        // explicitly.
         if (
             spec.Hooks.ContainsKey(HookNames.Thaw)
             && input.State.Nodes.Find(assignment.Node)?.CommandVersion < CommandVersions.Fifth

@@ -5,9 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Updates machines one at a time, with the leader's machine last. A node is first drained if it will be rebooted. The node stays
-/// in maintenance while the update command runs and the machine restarts. It returns to service when everything on it is healthy.
-/// The next node is updated once the whole cluster is healthy.
+/// Updates the machines one at a time, the leader's last. A node that will be rebooted is drained first. It stays in maintenance
+/// during the update command and the reboot, and returns to service when everything on it is healthy. The next node follows once
+/// the whole cluster is healthy.
 /// </summary>
 public static class RollJob
 {
@@ -193,8 +193,8 @@ public static class RollJob
         };
 
     /// <summary>
-    /// Runs a step only if the node is still in maintenance, so that nothing new starts after an operator has returned the node
-    /// to service.
+    /// Runs a step only if the node is still in maintenance. Nothing new may start once an operator has returned the node to
+    /// service.
     /// </summary>
     private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) =>
         WithNode(job, input, node =>
@@ -203,7 +203,7 @@ public static class RollJob
                 : ReclaimNode(job, node, NodeActions.Maintenance)
         );
 
-    /// <summary>Halts the job. If an operator resumes it, the node is taken out of service again.</summary>
+    /// <summary>Halts the job until an operator resumes it, and then takes the node out of service again.</summary>
     private static StepResult ReclaimNode(Job job, Node node, string action) =>
         job.Get(JobRules.Retry)
             ? StepResult.Wait($"taking {node.Name} out of service again") with

@@ -8,7 +8,7 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Operations;
 
-/// <summary>Turns a request for a rolling update of machines into a job.</summary>
+/// <summary>Creates the job that updates machines one after another.</summary>
 internal static class RollRequest
 {
     private const int MaxCommandLength = 8_192;

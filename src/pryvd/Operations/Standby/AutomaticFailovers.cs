@@ -6,8 +6,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Finds the instances that are due for automatic failover to the standby copy of their data (<c>home: standby</c>). An instance
-/// is due when its node has been unresponsive, or its data has been lost, for too long.
+/// Finds the instances that should now fail over to the standby copy of their data (<c>home: standby</c>). This happens when an
+/// instance's node has been unresponsive for too long, or its data has been lost for too long.
 /// </summary>
 public static class AutomaticFailovers
 {
@@ -18,7 +18,7 @@ public static class AutomaticFailovers
     private const long RetryDelayMs = 30_000;
 
     /// <param name="silenceOf">Returns the time since the leader last heard from a node.</param>
-    /// <param name="copyOf">Returns the reported status of an instance's standby, or null if there is none.</param>
+    /// <param name="copyOf">Returns the reported status of an instance's standby copy, or null if there is none.</param>
     /// <param name="timeMs">The cluster time.</param>
     public static IEnumerable<Assignment> Due(
         ClusterState state,
@@ -62,8 +62,8 @@ public static class AutomaticFailovers
         && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
 
     /// <summary>
-    /// Whether a failover may start now. An unfinished job on the instance prevents the failover, unless that job can be ended
-    /// early. A failover that did not move the instance is retried after a delay.
+    /// Whether a failover may start now. It may not while another job works on the instance, unless that job can be aborted.
+    /// After a failed attempt, it may start only after a delay.
     /// </summary>
     private static bool IsRetryDue(ClusterState state, Assignment assignment, long timeMs)
     {

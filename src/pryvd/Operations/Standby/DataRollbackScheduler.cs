@@ -15,16 +15,16 @@ public static class DataRollbackScheduler
     private static readonly JobField<long?> ForVersion = JobField.OptionalInteger("for_version");
 
     /// <summary>
-    /// How long to wait before retrying after a job could not restore the data, for example because a disk was full.
+    /// How long to wait before trying again to restore an instance's data after a failure, such as a full disk.
     /// </summary>
     private const long RetryMs = 600_000;
 
     /// <summary>
-    /// Until 0.6: whether the instance's data still has to be rolled back. This check handles rollbacks that were started while
-    /// some node ran release 0.4.
+    /// Until 0.6: whether the instance's data still has to be rolled back. Needed only for rollbacks that started while a node
+    /// ran 0.4.
     /// </summary>
     /// <param name="component">The component that is rolled back to its previous version.</param>
-    /// <param name="copy">The status of the instance's standby.</param>
+    /// <param name="copy">The status of the instance's standby copy.</param>
     public static bool IsDue(ClusterState state, Component component, Assignment assignment, StandbyCopy? copy) =>
         assignment.Rollback == RollbackData.None
         && component.Update.Failed is > 0 and var failed
@@ -39,9 +39,10 @@ public static class DataRollbackScheduler
     public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
         RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
 
-    /// <summary>Returns the node and time of the pre-update snapshot, or null if none is known.</summary>
+    /// <summary>Returns where and when the instance's data was snapshotted before an update, or null if unknown.</summary>
     /// <param name="reported">
-    /// The status that the standby node reported. It is used for snapshots that were taken while some node ran pryvd 0.4.
+    /// The status reported by the node that stores the standby copy. Needed only for snapshots taken while some node ran pryvd
+    /// 0.4.
     /// </param>
     public static (NodeId Node, long MomentMs)? CopyOf(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
@@ -81,9 +82,8 @@ public static class DataRollbackScheduler
             : null;
 
     /// <summary>
-    /// Until 0.6: whether the snapshot that a node reported was taken just before the update that is being rolled back. This is
-    /// the update from the rollback's target version to the version that wrote the current data. The check is needed because a
-    /// node may report a snapshot from an earlier update.
+    /// Until 0.6: whether the snapshot that a node reported was taken just before the update that is being rolled back. A node
+    /// may also report a snapshot from an earlier update.
     /// </summary>
     private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, PreUpdateSnapshot preUpdate) =>
         preUpdate.Version == DataRollbacks.DataVersionOf(assignment)

@@ -7,32 +7,30 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Restarts an instance from the standby copy of its data after its machine or data is lost. Writes made since the last standby
-/// sync are lost, so no failover happens while the instance's node responds. A single Raft log entry reassigns the instance and
-/// its data (invariant 11 in docs/promises.md). If the original node comes back before that entry is written, the instance
-/// resumes on that node.
+/// Restarts an instance from its standby copy after its machine or data is lost. Writes since the last sync are lost, so this
+/// never happens while the instance's node responds. One Raft log entry reassigns both the instance and its data (invariant 11 in
+/// docs/promises.md). If the old node returns before that entry, the instance resumes there.
 /// </summary>
 public static class FailoverJob
 {
-    /// <summary>A job flag that is set if the leader started the failover automatically.</summary>
+    /// <summary>Set if the leader started the failover automatically.</summary>
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
     /// <summary>
-    /// The job field that stores which write history (lineage) the instance's data had when the job started. The lineage is a
-    /// number that changes whenever the data is replaced.
+    /// A number that identifies the instance's data as it was when the job started. The number changes whenever the data is
+    /// replaced, for example by a restore.
     /// </summary>
     private static readonly JobField<long> Lineage = JobField.Integer("lineage");
 
     /// <summary>
-    /// A job flag that is set if the instance's data was replaced, for example by a restore, after the standby copy was last
-    /// synced.
+    /// Set if the instance's data was replaced, for example by a restore, since the last sync of its standby copy.
     /// </summary>
     private static readonly JobField<bool> Replaced = JobField.Flag("replaced");
 
     private const string Name = "failover";
 
     /// <summary>
-    /// The job field that stores the instance id. It is set only after the instance has been reassigned to the standby node.
+    /// The id of the instance. Set only once the instance has been reassigned to the node with its standby copy.
     /// </summary>
     private static readonly JobField<InstanceId?> FailedOver = JobField.Instance("instance");
 
@@ -48,7 +46,7 @@ public static class FailoverJob
     private static readonly JobField<bool> Lost = JobField.Flag("lost");
 
     /// <summary>
-    /// The job field that stores when a clean machine shutdown stopped the instance. It is absent if the node failed instead.
+    /// When the instance was stopped by a clean shutdown of its machine. Not set if the machine failed instead.
     /// </summary>
     private static readonly JobField<long?> ShutdownMs = JobField.OptionalInteger("shutdown_ms");
 
@@ -78,13 +76,13 @@ public static class FailoverJob
         );
 
     /// <summary>
-    /// Returns the point in time represented by the standby copy that the job failed over to. Returns 0 before the failover and
-    /// for other kinds of jobs.
+    /// Returns the snapshot time of the standby copy that the failover used. Returns 0 before the failover and for other kinds of
+    /// jobs.
     /// </summary>
     public static long SnapshotTimeOf(Job job) => job.Kind == Name ? job.Get(SnapshotMs) : 0;
 
     /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
-    /// <param name="copy">The reported status of the standby.</param>
+    /// <param name="copy">The reported status of the instance's standby copy.</param>
     private static string? FindError(ClusterState state, Assignment assignment, StandbyCopy? copy)
     {
         var (home, standbyNode) = (state.Nodes.Find(assignment.Node), assignment.Standby is { } id ? state.Nodes.Find(id) : null);
@@ -279,9 +277,8 @@ public static class FailoverJob
     }
 
     /// <summary>
-    /// Returns the time by which the instance's lease had certainly expired. A node that stops reporting may only be partitioned
-    /// from the cluster, so the instance may have accepted writes until that time. Returns null for an instance without a lease,
-    /// because it may still be running.
+    /// Returns the time by which the instance's lease had certainly expired. A silent node may only be partitioned, so the
+    /// instance may have accepted writes until then. Returns null if the instance has no lease and so may still be running.
     /// </summary>
     private static long? LeaseEndMs(StepInput input, Assignment assignment) =>
         assignment.IsLeased ? input.NowMs - (long)input.FencedFor(assignment.Node).TotalMilliseconds : null;

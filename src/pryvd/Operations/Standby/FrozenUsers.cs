@@ -6,28 +6,27 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Resumes writes for individual users after a failover, by running the 'thaw' hook. This is needed if a job had frozen a user's
-/// writes when the standby copy was last synced.
+/// Runs the 'thaw' hook after a failover for each user whose writes were frozen when the standby copy was taken.
 /// </summary>
 public static class FrozenUsers
 {
     private static readonly JobField<string> User = JobField.Text("thaw_user");
 
     /// <summary>
-    /// Tracks how far the failover has got in resuming users' frozen writes. The value is the id of the job that froze the most
-    /// recently resumed user.
+    /// After a failover, users whose writes were frozen are unfrozen one at a time. This field tracks the progress: it holds the
+    /// id of the job that had frozen the last user handled.
     /// </summary>
     private static readonly JobField<long> DoneUpTo = JobField.Integer("thawed_job");
 
-    /// <summary>Returns the user for whom a failover job is running the 'thaw' hook, or null if there is none.</summary>
+    /// <summary>Returns the user whose frozen writes the failover job is currently resuming, or null.</summary>
     public static UserMove? Read(Job job) =>
         job.Get(User).Length == 0
             ? null
             : new UserMove(job.Get(User), MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
 
     /// <summary>
-    /// Advances the failover job by running the 'thaw' hook for the next user whose writes are frozen. Returns null when no such
-    /// user remains.
+    /// After a failover, runs the 'thaw' hook for the next user whose writes are still blocked. Returns null when no such user
+    /// remains.
     /// </summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
     {
@@ -67,7 +66,7 @@ public static class FrozenUsers
             return false;
         }
 
-        // Skip a user who is locked by an open job, because that job runs the 'thaw' hook itself.
+        // Skip a user that an unfinished job is working on, because that job resumes the user's writes itself.
         var (component, key) = (assignment.Instance.Component, UserEvent.KeyOf(job.Subjects[0]));
         var subject = UserEvent.SubjectOf(component, key);
         return UserOf(job)!.From.Component == component

@@ -7,13 +7,13 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Decides when a node refreshes the standby copies that it stores for instances on other nodes. In the code, one refresh is
-/// called a "round".
+/// Decides when a node syncs the standby copies that it stores for other nodes' instances. The code calls one sync a "round".
 /// </summary>
 public static class StandbySchedule
 {
     /// <summary>
-    /// Maximum number of concurrent standby refreshes, which are I/O-intensive. For urgent refreshes, the limit is doubled.
+    /// Maximum number of standby copies that are updated at the same time, because each update is I/O-intensive. For urgent
+    /// updates, the limit is doubled.
     /// </summary>
     public const int MaxParallelRounds = 2;
 
@@ -30,15 +30,12 @@ public static class StandbySchedule
 
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
-    /// <summary>
-    /// The time limit for the pause phase of a standby sync when the instance is already stopped. This is the longest pause that
-    /// pryvd's supervisor (the guard process) allows.
-    /// </summary>
+    /// <summary>How long a standby sync may keep an already stopped instance paused. No longer pause is supported.</summary>
     public static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Whether a scheduled refresh of the instance's standby copy may start. Refreshes are allowed during long-running job steps,
-    /// so that the copy stays recent.
+    /// Whether a scheduled sync of the instance's standby copy may start. Syncs are allowed during slow job steps, so that the
+    /// copy stays recent.
     /// </summary>
     public static bool MayCopy(ClusterState state, Assignment assignment) =>
         state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
@@ -49,8 +46,8 @@ public static class StandbySchedule
         state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
 
     /// <summary>
-    /// Returns the component version for which the next completed standby sync must be kept as a pre-update snapshot, or null if
-    /// no snapshot is needed. Pass the cluster state from before the sync.
+    /// Decides whether the result of the next standby sync must be kept as the snapshot from before an update. Returns the
+    /// component version of that update, or null if no snapshot is needed. Pass the cluster state from before the sync.
     /// </summary>
     public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? preUpdate)
     {
@@ -67,15 +64,14 @@ public static class StandbySchedule
             return Standbys.NeedsPreUpdateCopy(component, assignment) ? component.Version : null;
         }
 
-        // Compare the spec versions, so that a "stopped" status from an earlier update is not taken as proof that the instance
-        // has stopped for this update.
+        // Compare the spec versions, so that a "stopped" status left over from an earlier update does not count.
         var hasStopped =
             state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status
             && status.SpecVersion == assignment.RunVersion;
         return hasStopped && DataRollbacks.AwaitsCopy(component, assignment) ? component.Version : null;
     }
 
-    /// <summary>Whether a component update is waiting for the next standby refresh.</summary>
+    /// <summary>Whether a component update is waiting for the next sync of the instance's standby copy.</summary>
     public static bool IsAwaitedByUpdate(ClusterState state, Assignment assignment, StandbyCopy? standby)
     {
         if (VersionToKeep(state, assignment, standby?.PreUpdate) is not null)
@@ -88,8 +84,8 @@ public static class StandbySchedule
     }
 
     /// <summary>
-    /// Whether automatic failover is blocked until the next standby sync. This happens if the instance's data was replaced, or
-    /// the standby node was reassigned, since the last sync.
+    /// Whether automatic failover must wait for the next sync of the standby copy. This happens if the instance's data was
+    /// replaced, or a different standby node was chosen, since the last sync.
     /// </summary>
     public static bool IsAwaitedByFailover(ClusterState state, Assignment assignment, StandbyCopy? standby) =>
         standby is { IsComplete: true }
@@ -97,8 +93,8 @@ public static class StandbySchedule
         && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
 
     /// <summary>
-    /// Whether a new pre-update snapshot replaces the previous one. Until 0.6: in a cluster with older nodes, the cluster state
-    /// does not record this decision, so the standby node makes it.
+    /// Whether a new snapshot taken before an update replaces the one from an earlier update. Until 0.6: the standby node decides
+    /// this itself if the cluster has older nodes, because the cluster state then does not record the decision.
     /// </summary>
     public static bool ReplacesPreUpdateCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
@@ -106,13 +102,13 @@ public static class StandbySchedule
             is not { Outcome: not VersionOutcome.Ran };
 
     /// <summary>
-    /// Returns how long the instance may be paused while a standby refresh copies the last changes. The limit is higher for a
-    /// stopped instance, because no requests are delayed.
+    /// Returns how long the instance may be paused while its last changes are copied to the standby. A stopped instance has a
+    /// higher limit, because no requests are delayed.
     /// </summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
         isRunning ? TimeSpan.FromMilliseconds(state.Settings.PauseLimitMs) : MaxHoldOfStopped;
 
-    /// <summary>Returns the delay before a failed standby refresh is retried.</summary>
+    /// <summary>Returns how long to wait before retrying a failed update of a standby copy.</summary>
     public static TimeSpan Backoff(TimeSpan interval, int failures)
     {
         if (failures <= FailuresWithoutBackoff)
@@ -131,19 +127,19 @@ public static class StandbySchedule
     public static TimeSpan HistoryDelay(TimeSpan took) => took > SlowHistorySnapshot ? took * HistoryDelayFactor : TimeSpan.Zero;
 
     /// <summary>Selects the standby refreshes to start now: urgent refreshes first, then the oldest standbys.</summary>
-    /// <param name="running">The number of refreshes in progress.</param>
+    /// <param name="running">The number of standby syncs in progress.</param>
     public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) =>
         due.OrderByDescending(round => round.IsUrgent)
             .ThenBy(round => round.SnapshotTimeMs)
             .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
 
     /// <summary>
-    /// Whether the standby copy may be refreshed during the job's current step. A refresh is not allowed during steps that modify
-    /// the instance's data or fail over to the standby copy.
+    /// Whether the standby copy may be synced during the job's current step. It may not during steps that modify the instance's
+    /// data or fail over to the standby copy.
     /// </summary>
     private static bool AllowsRounds(Job job, Assignment assignment)
     {
-        // A refresh must not overwrite the standby while a restore may be reading from that standby.
+        // Do not sync the standby copy while a restore may be reading from it.
         if (job.Step == "fetch" && RestoreJob.SourceOf(job) is { } source)
         {
             return source.Node != assignment.Standby;
@@ -153,7 +149,7 @@ public static class StandbySchedule
     }
 }
 
-/// <summary>A standby refresh that is due.</summary>
-/// <param name="SnapshotTimeMs">The snapshot time of the current standby, or 0 if there is none.</param>
+/// <summary>A standby copy that is due to be synced.</summary>
+/// <param name="SnapshotTimeMs">When the current standby copy was taken, or 0 if there is none.</param>
 /// <param name="IsUrgent">Whether an update or a job is waiting for the refresh.</param>
 public sealed record DueRound(Assignment Assignment, long SnapshotTimeMs, bool IsUrgent);

@@ -38,8 +38,8 @@ public static class SwitchoverJob
     );
 
     /// <summary>
-    /// The switchover steps, for embedding in another job that locks all replicas. The steps do nothing if the job's instance is
-    /// not a primary.
+    /// The steps that hand the primary role to another replica, for use inside another job. That job must lock all replicas. The
+    /// steps do nothing if its instance is not a primary.
     /// </summary>
     public static IEnumerable<JobStep> EmbeddedSteps =>
         Kind.Steps.Select(step =>
@@ -54,7 +54,9 @@ public static class SwitchoverJob
     /// <param name="primary">The current primary.</param>
     /// <param name="others">All other replicas.</param>
     /// <param name="to">Name of the node whose replica takes over, or null for the most up-to-date replica.</param>
-    /// <param name="acceptsLoss">Whether the replica takes over even if it cannot get all data.</param>
+    /// <param name="acceptsLoss">
+    /// Whether the new primary takes over even if it cannot catch up with the old one, which loses data.
+    /// </param>
     public static Job Create(InstanceId primary, IEnumerable<InstanceId> others, string? to, bool acceptsLoss = false) =>
         new Job
         {
@@ -185,8 +187,8 @@ public static class SwitchoverJob
     {
         if (successor.Spec.Hooks.ContainsKey(HookNames.Position))
         {
-            // Use the replication position that was reported after the primary stopped as its final position. A component that
-            // cannot report a position must replicate all its writes before it exits.
+            // The primary has stopped, so the replication position that it has reported by now is final. Components that cannot
+            // report a position must replicate all writes before they exit.
             var last = Math.Max(
                 job.Get(Position)
                     ?? throw new FormatException($"job {job.Id} has not recorded the primary's replication position"),
@@ -272,7 +274,7 @@ public static class SwitchoverJob
             : done;
     }
 
-    /// <summary>Waits for the planner to restart the primary after the job has released its lock.</summary>
+    /// <summary>Waits for the primary to be restarted, which the planner does once this job has unlocked the instance.</summary>
     private static StepResult AwaitPrimaryRestart(Job job, StepInput input) =>
         PrimaryOf(job, input) is { Wanted: false } primary && input.IsResponsive(primary.Node) && input.Waited < HandoverTimeout
             ? StepResult.Wait($"starting {primary.Instance} again")

@@ -5,25 +5,26 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Splits a node's response to <see cref="UserEraseJob"/> into pages. Paging is needed because the leader truncates each response
-/// at <see cref="Job.MaxMessage"/> characters. Each line has a timestamp or <see cref="UserEraseJob.DeletedPrefix"/>, followed by
-/// a description.
+/// Splits a node's response to <see cref="UserEraseJob"/> into pages, because the leader truncates responses at
+/// <see cref="Job.MaxMessage"/> characters. Each line starts with a timestamp or <see cref="UserEraseJob.DeletedPrefix"/>,
+/// followed by a description.
 /// </summary>
 public static class ErasePages
 {
     /// <summary>
-    /// Key under which the job stores the last response line that it has received. The next page of the response starts after
-    /// that line.
+    /// The job field that stores the last line received from a paged response. The next page starts after that line.
     /// </summary>
     public static readonly JobField<string> Cursor = JobField.Text("after");
 
     /// <summary>
-    /// Prefix of a page's last line when more pages follow. A leader older than version 0.5 does not support paging, and shows
-    /// that line as an item with an unknown expiry time.
+    /// If more pages follow, the last line of a page starts with this prefix. A leader older than version 0.5 does not know about
+    /// paging, and shows that line as an item with an unknown expiry time.
     /// </summary>
     private const string MorePrefix = "00 ";
 
-    /// <summary>Maximum length of a page's entries, leaving room for a header line and a continuation line.</summary>
+    /// <summary>
+    /// Maximum number of characters of content per page. The rest is reserved for a header line and a continuation line.
+    /// </summary>
     private const int MaxPageLength = Job.MaxMessage - 60;
 
     /// <param name="lines">All lines of the response, before it is split into pages.</param>
@@ -57,8 +58,8 @@ public static class ErasePages
             return (lines[..^1], last);
         }
 
-        // Nodes older than version 0.5 do not split responses into pages, so a response of maximum length was truncated. Replace
-        // its incomplete last line with a notice.
+        // Nodes before version 0.5 truncate long responses instead of paging them. If the response has the maximum length,
+        // replace its cut-off last line with a notice.
         return answer.Length < Job.MaxMessage - 1
             ? (lines, "")
             : ([.. lines[..^1], $"0 further copies, which the old version of pryvd on {node} cannot report"], "");

@@ -11,7 +11,7 @@ public static class RemainingCopies
     /// <summary>Returns the data folders that may still contain the erased user's data.</summary>
     /// <param name="copies">All data folders on the node.</param>
     /// <param name="instances">The instances that store or previously stored the user's data.</param>
-    /// <param name="renewed">The instances whose standby on this node was refreshed after the deletion.</param>
+    /// <param name="renewed">The instances whose standby copy on this node was synced after the user's data was deleted.</param>
     public static IEnumerable<DataCopy> Find(
         IEnumerable<DataCopy> copies,
         IReadOnlyCollection<InstanceId> instances,
@@ -40,8 +40,8 @@ public static class RemainingCopies
         }
     }
 
-    /// <summary>The instances whose standby copy on this node was refreshed after the user's data was deleted.</summary>
-    /// <param name="homes">The absolute path of the node's homes folder.</param>
+    /// <summary>Describes one copy that may still contain the deleted user's data.</summary>
+    /// <param name="homes">Absolute path of the folder that holds the data folders of all instances on the node.</param>
     public static string Line(DataCopy copy, string homes, string node, long nowMs)
     {
         var (what, hasEnd) = copy switch
@@ -81,8 +81,7 @@ public static class RemainingCopies
     }
 
     /// <summary>
-    /// An instance can have many older snapshots of its data. Returns the given data folders with only one such snapshot per
-    /// instance: the one that expires last.
+    /// Drops all but one of each instance's older snapshots from the list. The snapshot that expires last is kept.
     /// </summary>
     private static IEnumerable<DataCopy> WithoutEarlierHistory(IReadOnlyList<DataCopy> copies, ClusterState state)
     {
@@ -92,15 +91,15 @@ public static class RemainingCopies
     }
 
     /// <summary>
-    /// Whether the data folder belongs to one of the instances. A folder with an unknown instance matches every instance of its
-    /// component.
+    /// Whether the data folder belongs to one of the instances. If only the folder's component is known, it matches every
+    /// instance of that component.
     /// </summary>
     private static bool MayHaveUser(DataCopy copy, IEnumerable<InstanceId> instances) =>
         instances.Any(instance => copy.Instance is { } own ? own.First == instance.First : copy.Component == instance.Component);
 
     /// <summary>
-    /// Whether the 'delete' hook also removes the user's data from this replica. The erase job runs the hook only on the primary.
-    /// A follower receives the deletion through replication, but only while the follower and the primary are both serving.
+    /// Whether the 'delete' hook also removes the user's data from this replica. The hook runs only on the primary. A follower
+    /// receives the deletion through replication, but only if both replicas are serving.
     /// </summary>
     private static bool IsHandledByHook(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.ServingOf(instance.First) is { } primary

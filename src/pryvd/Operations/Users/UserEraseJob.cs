@@ -9,13 +9,15 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Deletes all data of a user. The job runs the 'delete' hook in every instance that has stored the user's data, and deletes the
-/// user's backups. Backups and snapshots of a whole instance cannot be edited, so the job only reports when they expire. It is
-/// safe to repeat any step or the whole job.
+/// Deletes all data of a user: runs the 'delete' hook in every instance that has stored the data, and deletes the user's backups.
+/// Backups of a whole instance cannot be edited, so the job only reports when they expire. Any step, or the whole job, can safely
+/// be repeated.
 /// </summary>
 public static class UserEraseJob
 {
-    /// <summary>The deleted items, one per line, each as a cluster time in milliseconds and a description.</summary>
+    /// <summary>
+    /// What the job has deleted, one item per line. Each line has the cluster time in milliseconds and a description.
+    /// </summary>
     public static readonly JobField<string> Deleted = JobField.Text("deleted");
 
     /// <summary>
@@ -23,7 +25,10 @@ public static class UserEraseJob
     /// </summary>
     public static readonly JobField<string> Remains = JobField.Text("remains");
 
-    /// <summary>Prefix that marks a line in a node's result as a deleted item. Other lines describe remaining items.</summary>
+    /// <summary>
+    /// A node reports its result as one line per item. This prefix marks the items that were deleted; all other items still
+    /// exist.
+    /// </summary>
     public const char DeletedPrefix = '+';
 
     private const string Name = "user-erase";
@@ -64,8 +69,8 @@ public static class UserEraseJob
         {
             Kind = Name,
 
-            // Lock the user and the old copies of the user's data in each instance. Skip a copy that another job has already
-            // locked, because that job deletes the copy as soon as the user is removed.
+            // Lock the user and each old copy of the user's data. Skip copies that another job has locked, because that job
+            // deletes them once the user is removed.
             Subjects =
             [
                 UserEvent.SubjectOf(component, user.Key),
@@ -79,12 +84,12 @@ public static class UserEraseJob
             .With(UserText, user.Text)
             .With(InstanceIds, instances);
 
-    /// <summary>Returns the hook parameters of an erase job, or null for other jobs.</summary>
+    /// <summary>For a job that erases a user, returns the parameters to pass to hooks. Returns null for other jobs.</summary>
     public static UserMove? Read(Job job) =>
         job.Kind == Name ? new UserMove(job.Get(UserText), default, default, "", IsFinalPass: false) : null;
 
     /// <summary>
-    /// Returns the name of the lock that the job holds on the user. The user's backups are stored under the same name.
+    /// Returns the identifier of the user whose data the job erases. The job's lock and the user's backups both use this name.
     /// </summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
 
@@ -106,8 +111,7 @@ public static class UserEraseJob
         }
 
         // Record the user's removal for each instance, so that a stopped instance deletes the data at its next start. The user's
-        // current instance is processed last, because recording the removal there also deletes the user record and the read
-        // replicas.
+        // current instance comes last, because that step also deletes the user's record and read replicas.
         UserHomeChange[] removal =
         [
             new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0)
@@ -222,8 +226,8 @@ public static class UserEraseJob
 
         if (job.Work is { } work && work.Node != node.Id)
         {
-            // A node has joined or been removed, so the pending task is assigned to the wrong node. Discard the task and start
-            // again.
+            // The set of nodes has changed, so the pending task is no longer for the node that is next. Discard the task and
+            // start this node's cleanup again.
             return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
         }
 

@@ -23,12 +23,14 @@ public sealed record UserMove(string User, InstanceId From, InstanceId To, strin
 
     public const int MaxCursorLength = 200;
 
-    /// <summary>The component-defined name of the data subset to transfer, or empty for all data.</summary>
+    /// <summary>
+    /// The subset of the user's data to transfer, or empty for all of it. Each component defines its own subset names.
+    /// </summary>
     public string Part { get; init; } = "";
 
     /// <summary>
-    /// Whether a cursor is short enough and free of control characters, so that it can be passed to a hook in an environment
-    /// variable.
+    /// Whether the position that an import hook reported can be passed on in an environment variable. It must be short enough and
+    /// contain no control characters.
     /// </summary>
     public static bool IsValidCursor(string text) => text.Length <= MaxCursorLength && !text.Any(char.IsControl);
 }

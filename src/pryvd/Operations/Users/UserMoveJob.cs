@@ -13,17 +13,17 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class UserMoveJob
 {
-    /// <summary>The command that requests the final copy pass. That pass runs while the user's writes are frozen.</summary>
+    /// <summary>
+    /// The task argument that requests the final copy of a user's data. That copy runs while the user's writes are frozen.
+    /// </summary>
     public const string FinalPass = "last";
 
-    /// <summary>
-    /// The position up to which the target instance has imported the data, as reported by its hook. The next export starts there.
-    /// </summary>
+    /// <summary>How far the target instance has imported the data, as its hook reported. The next export starts there.</summary>
     public static readonly JobField<string> Cursor = JobField.Text("mark");
 
     /// <summary>
-    /// Name of the step that retains the user's old data in the source instance. The move itself is complete when this step
-    /// starts.
+    /// The name of the step that keeps the user's old data in the source instance for a while. The move is already complete by
+    /// then.
     /// </summary>
     public const string RetentionStep = "keep";
 
@@ -36,8 +36,8 @@ public static class UserMoveJob
     private static readonly JobField<long> Passes = JobField.Integer("passes");
 
     /// <summary>
-    /// The duration of the previous copy pass. If the hooks report no cursor, every pass copies all data, so the final pass takes
-    /// just as long.
+    /// The duration of the previous copy pass. If the component's hooks cannot copy incrementally, the final pass takes just as
+    /// long.
     /// </summary>
     private static readonly JobField<TimeSpan> LastPassTime = JobField.Duration("took_ms");
 
@@ -48,7 +48,8 @@ public static class UserMoveJob
     private static readonly JobField<long> Due = JobField.Integer("due_ms");
 
     /// <summary>
-    /// Maximum number of copy passes before the user's writes are frozen. Repeated passes shorten the final pass.
+    /// Maximum number of times that the user's data is copied before writes are frozen. Each repetition leaves less for the final
+    /// copy.
     /// </summary>
     private const int MaxLivePasses = 5;
 
@@ -179,9 +180,8 @@ public static class UserMoveJob
         });
 
     /// <summary>
-    /// Resets the export cursor if the assignment of the source or target instance has changed since the last copy pass. All data
-    /// is then copied again. This is needed because an instance's data may have been replaced while it was stopped, for example
-    /// from a backup.
+    /// Restarts the copy of the user's data from the beginning if the assignment of the source or target instance has changed.
+    /// The instance's data may have been replaced in the meantime, for example from a backup.
     /// </summary>
     private static Job ResetCursorIfChanged(Job job, Assignment source, Assignment target)
     {
@@ -223,8 +223,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Runs the 'thaw' hook on the target instance, which allows the user's writes again. The job then releases its lock on the
-    /// user, so the user can be backed up, removed or moved again. Only the old data in the source instance stays locked.
+    /// Runs the 'thaw' hook on the target instance, so that the user can write again. The job then unlocks the user, who can be
+    /// backed up, removed or moved again. Only the old data in the source instance stays locked.
     /// </summary>
     private static StepResult ThawTarget(Job job, StepInput input)
     {
@@ -241,10 +241,10 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Waits until the target instance's standby contains the moved data, so that the old data can be deleted safely. Fails the
-    /// job if the target instance has failed over to a standby from before the move.
+    /// Waits until the user's moved data has also reached the target instance's standby copy, so that the old data can be deleted
+    /// safely. Fails the job if the target instance has failed over to a copy from before the move.
     /// </summary>
-    /// <returns>Null if the job can continue.</returns>
+    /// <returns>Null if the move can continue without waiting.</returns>
     private static StepResult? AwaitStandby(Job job, StepInput input)
     {
         if (input.State.Running.Assignments.ServingOf(Instance(job, To)) is not { } target || IsCopyObsolete(job, input))
@@ -297,15 +297,15 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// Whether the user's old data has been retained long enough. Either the stored deadline or the measured waiting time can
-    /// show this. The deadline still works after a leader change, and the measured time still works if the clock is set back.
+    /// Whether a moved user's old data has been kept long enough. Both a stored deadline and a timer are checked. The deadline
+    /// survives a change of leader, and the timer works even if the clock is set back.
     /// </summary>
     private static bool IsDue(Job job, StepInput input) =>
         (job.Get(Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= job.Get(Keep);
 
     /// <summary>
-    /// Whether the user's old data can be deleted early: the user was removed, has moved again, or is moving back to the source
-    /// instance.
+    /// Whether the data that a moved user left on the old instance can be deleted early. True if the user was removed, has moved
+    /// again, or is moving back.
     /// </summary>
     private static bool IsCopyObsolete(Job job, StepInput input) =>
         input.HomeOf(Instance(job, From).Component, KeyOf(job)) != Instance(job, To)

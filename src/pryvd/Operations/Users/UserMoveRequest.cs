@@ -59,7 +59,7 @@ internal static class UserMoveRequest
     /// <param name="except">The instance that currently stores the user's data, or null for an unknown user.</param>
     /// <param name="mayLeave">Whether the user's data may move outside the location to which it is restricted.</param>
     /// <param name="previousHome">
-    /// For a user unknown to the cluster, the instance that stored the user's data earlier. Null if there is no record of it.
+    /// If the cluster no longer knows the user, the instance that last stored the user's data. Null if unknown.
     /// </param>
     public static InstanceId ChooseInstance(
         ClusterState state,

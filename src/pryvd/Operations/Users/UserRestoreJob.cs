@@ -31,7 +31,7 @@ public static class UserRestoreJob
 
     /// <param name="home">The instance that has or will have the user's data.</param>
     /// <param name="copy">Id of the backup.</param>
-    /// <param name="isNew">Whether the user is unknown to the cluster.</param>
+    /// <param name="isNew">True if the user is not registered in the cluster yet.</param>
     /// <param name="isTest">True to only verify the backup.</param>
     public static Job Create(UserName user, InstanceId home, string copy, bool isNew, bool isTest) =>
         new Job
@@ -58,7 +58,10 @@ public static class UserRestoreJob
     /// <summary>Id of the backup.</summary>
     public static string CopyOf(Job job) => job.Get(Copy);
 
-    /// <summary>Whether the user is unknown to the cluster. If so, the component might have no data for the user.</summary>
+    /// <summary>
+    /// True if the user being restored is not registered in the cluster. The application may then have no existing data for this
+    /// user.
+    /// </summary>
     public static bool MayHaveNoData(Job job) => job.Get(IsNew);
 
     private static StepResult Fetch(Job job, StepInput input)
@@ -112,7 +115,7 @@ public static class UserRestoreJob
         return result.Outcome == StepOutcome.Done ? result with { Message = job.Get(Result) } : result;
     }
 
-    /// <summary>Runs a job step on the instance's node. Any failure rolls the job back.</summary>
+    /// <summary>Runs a task on the node of the instance that stores the user's data. Any failure rolls the job back.</summary>
     private static StepResult RunOnHomeNode(Job job, StepInput input, string action, string description)
     {
         if (

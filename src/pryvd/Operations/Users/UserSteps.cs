@@ -18,7 +18,7 @@ internal static class UserSteps
     /// Waits until another job has finished deleting the user's old data from an instance. Data copied into the instance before
     /// then would be deleted too.
     /// </summary>
-    /// <returns>Null if no deletion is pending.</returns>
+    /// <returns>Null if no old copy of the user's data is waiting to be deleted.</returns>
     public static StepResult? WaitForOldCopyDeletion(Job job, StepInput input, InstanceId instance, string key)
     {
         var copy = UserEvent.CopyOf(instance, key);
@@ -29,7 +29,9 @@ internal static class UserSteps
             : null;
     }
 
-    /// <summary>Stops the job's running task if it performs the given action. Returns null if no such task is running.</summary>
+    /// <summary>
+    /// Stops the job's running task if that task is of the given kind. Returns null if no such task is running.
+    /// </summary>
     public static StepResult? StopWork(Job job, StepInput input, string action)
     {
         if (job.Work is not { } work || work.Action != action)

@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>
-/// Determines the address at which peers reach this node. The order of preference is the configured address, the peer port's bind
-/// address, and the source address of the routes to the peers. The source address may change while the daemon runs.
+/// Determines the address at which peers reach this node. Uses the configured address, else the peer port's bind address, else
+/// the local address of the route to the peers. The last one can change while the daemon runs.
 /// </summary>
 public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
 {

@@ -20,10 +20,10 @@ internal static class ChunkFraming
     {
         Data,
 
-        /// <summary>A chunk that holds a <see cref="StreamPiece"/> message with an empty data field.</summary>
+        /// <summary>The chunk holds a <see cref="StreamPiece"/> message without data.</summary>
         Message,
 
-        /// <summary>Ends the stream in this direction.</summary>
+        /// <summary>Marks the end of the data that this side sends.</summary>
         End,
 
         /// <summary>A <see cref="LinkAnswer"/> with the reason why the stream was rejected.</summary>

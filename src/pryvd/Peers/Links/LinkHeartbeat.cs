@@ -3,9 +3,8 @@ using System.Diagnostics;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Detects a frozen peer process by using application-level acknowledgements, which the receiver sends at most once per second.
-/// TCP acknowledgements are not enough, because the kernel keeps accepting data for a frozen process. When that process resumed,
-/// it would treat the old messages as current.
+/// Detects a frozen peer process. The receiver acknowledges messages, at most once per second. TCP acknowledgements are not
+/// enough, because the kernel keeps accepting data for a frozen process, which would later treat the old messages as current.
 /// </summary>
 internal sealed class LinkHeartbeat(long openedAt)
 {
@@ -16,8 +15,8 @@ internal sealed class LinkHeartbeat(long openedAt)
     public static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The sender expects a message to be acknowledged only if it is sent at least this long after the previous acknowledgement.
-    /// The receiver limits the rate of its acknowledgements, but always acknowledges a message sent this late.
+    /// The receiver rate-limits its acknowledgements. The sender therefore expects one only for a message sent at least this long
+    /// after the last acknowledgement.
     /// </summary>
     private static readonly TimeSpan AckDueAfter = AckInterval + TimeSpan.FromMilliseconds(500);
 

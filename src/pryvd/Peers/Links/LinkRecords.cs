@@ -69,7 +69,7 @@ internal static class LinkRecords
 
     /// <summary>Reads the first record and leaves any following data in the reader.</summary>
     /// <exception cref="WireFormatException">The length is invalid or exceeds <paramref name="maxBytes"/>.</exception>
-    /// <exception cref="IOException">The link closed before a record arrived.</exception>
+    /// <exception cref="IOException">The connection closed before a record arrived.</exception>
     public static async Task<byte[]> ReadFirstAsync(PipeReader from, int maxBytes, CancellationToken cancel)
     {
         while (true)

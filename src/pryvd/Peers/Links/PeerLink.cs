@@ -117,7 +117,6 @@ internal sealed class PeerLink : IAsyncDisposable
             }
             catch (Exception failure)
             {
-                // Report the failure and reconnect.
                 Report(failure);
             }
 

@@ -29,8 +29,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// Members that are not yet in the local Raft configuration, by node id. If that configuration is outdated, it may not
-    /// contain the current leader, and this node must still be able to reply to the leader.
+    /// Members that are missing from this node's Raft configuration, by node id. That configuration may be outdated and lack the
+    /// current leader, but this node must still be able to reply to it.
     /// </summary>
     private readonly Dictionary<string, Member> _introduced = [];
     private ImmutableArray<Member> _configured = [];
@@ -143,9 +143,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens a connection to each known member, and closes the connections to all other nodes. Known members are those in the
-    /// Raft configuration and those registered separately. If a member is in both groups, its address in the configuration is
-    /// used.
+    /// Opens a connection to each known member, and closes all others. Members come from the Raft configuration or were
+    /// registered separately. If a member is in both, the configuration's address wins.
     /// </summary>
     private void ReconcileLinks()
     {

@@ -3,7 +3,7 @@ using Pryv.Consensus;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>In-memory ring buffer of the most recently applied log entries, used to serve observers without disk reads.</summary>
-/// <param name="applied">The applied index at creation.</param>
+/// <param name="applied">The last applied log index when this object is created.</param>
 /// <param name="onlyWhileRead">
 /// True to buffer log entries only while observer nodes are reading them. A newly connected observer is then served from the log
 /// on disk at first. In a cluster under load, buffering unread entries reduced write throughput by 6 % because of garbage
@@ -27,7 +27,7 @@ internal sealed class AppliedTail(
     private int _count;
     private long _bytes;
 
-    /// <summary>Number of log entries added to the buffer since an observer last read from it.</summary>
+    /// <summary>Number of log entries buffered since another node last read from the buffer.</summary>
     private long _unread = onlyWhileRead ? maxEntries : 0;
 
     public void Add(IReadOnlyList<Entry> entries)

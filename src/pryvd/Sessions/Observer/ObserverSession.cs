@@ -12,8 +12,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// The session of an observer node. An observer stores the cluster state but no log, is not a Raft member, and pulls committed
-/// entries from another node.
+/// A node's connection to the cluster as an observer. An observer is not a Raft member: it stores the cluster state but no log,
+/// and pulls committed entries from another node.
 /// </summary>
 public sealed class ObserverSession : ClusterSession
 {
@@ -73,8 +73,8 @@ public sealed class ObserverSession : ClusterSession
         IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
 
     /// <summary>
-    /// Whether other observers may replicate from this node. False if this observer is about to become a Raft member, because the
-    /// other observers assume that a member does not itself replicate from an upstream node.
+    /// Whether other nodes may replicate from this node. False if it is about to become a Raft member, because they assume that a
+    /// member gets its state from Raft, not from another node's copy.
     /// </summary>
     public override bool MayServe =>
         Store.Applied > LogIndex.Zero
@@ -86,7 +86,7 @@ public sealed class ObserverSession : ClusterSession
     /// <summary>The status of the node from which this observer replicates, or last replicated.</summary>
     public UpstreamStatus? Upstream => _upstream;
 
-    /// <summary>Whether the upstream node, from which this observer replicates, has responded recently.</summary>
+    /// <summary>Whether the node that this one replicates from has responded recently.</summary>
     public bool IsAttached { get; private set; }
 
     /// <summary>
@@ -165,8 +165,8 @@ public sealed class ObserverSession : ClusterSession
         (_upstream, IsAttached) = (status, true);
         if (status.Reported.StateAgeMs >= 0)
         {
-            // Compute when the upstream node's state was last known to be up to date. That was StateAgeMs milliseconds before the
-            // upstream node sent this status.
+            // The upstream node's state was last known to be up to date StateAgeMs before it sent this status. Convert that to a
+            // local timestamp.
             var asOf = status.ReceivedAt - (long)(status.Reported.StateAgeMs / 1000.0 * Stopwatch.Frequency);
             _age.RecordCommit(new LogIndex(status.Reported.Applied), Store.Applied, asOf);
         }

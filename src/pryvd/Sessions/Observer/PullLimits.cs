@@ -24,8 +24,8 @@ internal static class PullLimits
     public static readonly TimeSpan MaxLeaderContactAge = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Maximum number of replication hops between a Raft member and an observer. In normal operation, chains of observers are
-    /// never this long. An observer at this depth waits for an upstream node that is closer to a member.
+    /// Maximum number of replication hops from a Raft member to an observer node. Normal chains are shorter. An observer at this
+    /// depth waits for a source that is closer to a member.
     /// </summary>
     public const int MaxDepth = 12;
 

@@ -1,21 +1,20 @@
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Tracks the observers that replicate the cluster state from this node. When an observer reconnects, its previous stream is
-/// closed, because this node may not have noticed yet that the old connection broke.
+/// Tracks the nodes that replicate the cluster state from this node. When one reconnects, its previous stream is closed, because
+/// this node may not have noticed that it broke.
 /// </summary>
 internal sealed class PullSlots
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Slot> _taken = new(StringComparer.Ordinal);
 
-    // Number of open streams. A stream that was replaced by a reconnect is counted until it has ended, because it still uses the
-    // cluster session's resources.
+    // Number of open streams. After a reconnect, the old stream counts until it has ended, because it still holds resources.
     private int _open;
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _closed;
 
-    /// <summary>The ids of the observer nodes that currently replicate from this node.</summary>
+    /// <summary>The ids of the nodes that currently replicate from this node.</summary>
     public IReadOnlyList<string> Children
     {
         get
@@ -49,7 +48,7 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>Applies a lower limit on the number of observers, and ends the streams that exceed it.</summary>
+    /// <summary>Lowers the number of nodes that may replicate from this one, and ends the streams above the new limit.</summary>
     public void Shrink(int capacity)
     {
         lock (_gate)
@@ -97,14 +96,14 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>The slot that one observer occupies.</summary>
+    /// <summary>One connection slot, held by a node that replicates from this one.</summary>
     internal sealed class Slot(PullSlots slots, string child) : IDisposable
     {
         private readonly CancellationTokenSource _ended = new();
 
         public string Child => child;
 
-        /// <summary>Cancelled when the observer loses its slot and its replication stream must end.</summary>
+        /// <summary>Cancelled when this node stops serving the observer, which must end the replication stream.</summary>
         public CancellationToken Ended => _ended.Token;
 
         public void End() => _ended.Cancel();

@@ -6,8 +6,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Provides state snapshots to observers. One snapshot is reused for all observers, as long as the log entries that follow it are
-/// still available. Only a few transfers run at once.
+/// Provides state snapshots to the nodes that replicate from this one. A snapshot is reused as long as the log entries after it
+/// are available. Only a few transfers run at once.
 /// </summary>
 internal sealed class PullSnapshotCache(StateStore store, string folder) : IDisposable
 {

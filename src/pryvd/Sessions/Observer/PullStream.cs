@@ -8,8 +8,8 @@ using Pryvd.Peers;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Reads the replication stream from one upstream node. Stops when the stream fails or is too slow, or when a better upstream
-/// node may be available.
+/// Receives cluster state changes from one other node. Stops if the stream fails or is too slow, or if a better source may be
+/// available.
 /// </summary>
 internal sealed class PullStream(
     ObserverSession session,
@@ -106,8 +106,7 @@ internal sealed class PullStream(
     }
 
     /// <summary>
-    /// Throws if the node from which this observer replicates has lost contact with the leader, or is too many hops from a Raft
-    /// member.
+    /// Throws if the node that this one replicates from has lost contact with the leader, or is too many hops from a Raft member.
     /// </summary>
     private void RequireHealthyUpstream(PullFrame frame)
     {
@@ -166,8 +165,8 @@ internal sealed class PullStream(
 
 /// <summary>The node from which this observer replicates (its upstream node), and that node's last reported status.</summary>
 /// <param name="IsPlanned">
-/// Whether the upstream node was chosen according to the cluster's planned replication topology. If false, other nodes must not
-/// replicate from this node.
+/// Whether the source node is one that the cluster's replication layout allows. If not, no other node may replicate from this
+/// one.
 /// </param>
 /// <param name="ReceivedAt">Monotonic timestamp at which the status was received.</param>
 public sealed record UpstreamStatus(TreeNode Node, bool IsPlanned, Standing Reported, long ReceivedAt);

@@ -101,8 +101,8 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     }
 
     /// <summary>
-    /// Returns the nodes that a peer suggested replicating from when it rejected this observer. An observer without cluster state
-    /// needs these suggestions, because it knows only the peers that it contacted when joining.
+    /// Returns the nodes that a peer suggested instead of itself when it refused to serve this observer. An observer without
+    /// cluster state needs these suggestions, because it knows only the peers that it contacted when joining.
     /// </summary>
     private static IReadOnlyList<TreeNode> Alternatives(RpcException rejection)
     {

@@ -27,8 +27,8 @@ internal static class Upstreams
     }
 
     /// <summary>
-    /// Returns the nodes from which this observer could replicate. If the cluster state lists none yet, returns the peers that
-    /// were recorded when this node joined.
+    /// Returns the nodes from which this node can replicate the cluster state. If the state lists none yet, returns the peers
+    /// saved when this node joined.
     /// </summary>
     public static IReadOnlyList<TreeNode> Candidates(ClusterSession session)
     {

@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Writes the compose service settings whose syntax is the same whether the service becomes a whole component or one service
-/// (part) within a component.
+/// Writes the settings of a compose service that look the same in a single-program component and in one program of a larger
+/// component.
 /// </summary>
 internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter component, ComposeEnvironment environment)
 {

@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 /// <summary>
 /// The external inputs of a compose file, such as variables and other files. Paths are relative to the compose file.
 /// </summary>
-/// <param name="Variable">Returns a variable of the caller's environment, or null if it is not set.</param>
+/// <param name="Variable">Returns an environment variable of the user who runs the import, or null if it is not set.</param>
 /// <param name="File">Returns the text of a file, or null if it cannot be read.</param>
 /// <param name="IsFile">Returns true for a file, false for a folder, and null if the path does not exist.</param>
 public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<string, string?> File, Func<string, bool?> IsFile)
@@ -29,7 +29,7 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public string Machine { get; init; } = "";
 
     /// <summary>
-    /// The mapping of volumes to data folders that the cluster stored when this compose project was last applied.
+    /// Which data folder stores each volume, as saved in the cluster when this compose project was last applied.
     /// </summary>
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
@@ -75,9 +75,8 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public bool BuildsImages => IsApplied && !IsTakenOver;
 
     /// <summary>
-    /// The existing cluster variables of this component, with their values. If a secret is already stored in one of them, the
-    /// import reuses that variable. The import never overwrites a variable with another value, because earlier component versions
-    /// reference it.
+    /// The component's existing cluster variables, with their values. If one of them already holds a secret, the import reuses
+    /// it. The import never changes their values, because earlier component versions use them.
     /// </summary>
     public IReadOnlyDictionary<string, string> StoredVariables { get; init; } = new Dictionary<string, string>();
 
@@ -88,8 +87,8 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
 
     /// <summary>
-    /// Maximum number of files in a folder that is embedded in the component file. A folder with more files is uploaded
-    /// separately, as an archive called a bundle.
+    /// Maximum number of files in a folder that is embedded in the component file. A larger folder is uploaded separately as an
+    /// archive.
     /// </summary>
     public const int MaxEmbeddedFiles = 32;
 

@@ -12,7 +12,6 @@ public static class ComposeFile
         && document.Find("component") is null
         && document.Find("services") is YamlMap;
 
-    /// <summary>Imports a compose file.</summary>
     /// <param name="file">The file name, used in messages to the user.</param>
     /// <param name="environment">Provides the variables and files that the compose file references.</param>
     public static ImportedComponents Import(string file, string yaml, ComposeEnvironment environment)

@@ -32,7 +32,6 @@ internal sealed partial class ComposeInterpolator
     private readonly ImportNotes _notes;
     private readonly bool _notesEachSecret;
 
-    /// <summary>Creates the interpolator.</summary>
     /// <param name="notesEachSecret">Whether to tell the user, for each secret, how to set it.</param>
     public ComposeInterpolator(ComposeEnvironment environment, ImportNotes notes, bool notesEachSecret = true)
     {
@@ -65,8 +64,8 @@ internal sealed partial class ComposeInterpolator
     public string Project { get; set; } = "";
 
     /// <summary>
-    /// The --scope command-line option that limits a cluster variable to this component. A variable with this scope overrides
-    /// variables of the same name in all other scopes.
+    /// The --scope option for setting a cluster variable for this component only. Such a variable overrides those with the same
+    /// name in other scopes.
     /// </summary>
     public string Scope => Project.Length > 0 ? $"--scope component/{Project} " : "";
 
@@ -187,7 +186,7 @@ internal sealed partial class ComposeInterpolator
         };
 
     /// <summary>
-    /// Interpolates a value and replaces its secrets with placeholders. Unset variables are not reported to the user.
+    /// Expands the variables in a value, with placeholders in place of secrets. Unset variables cause no warning.
     /// </summary>
     private string PublicText(YamlNode? node) =>
         Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, (_, name) =>
@@ -216,8 +215,8 @@ internal sealed partial class ComposeInterpolator
     public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
 
     /// <summary>
-    /// Interpolates a value that an instance will receive. A required variable that is not set becomes a reference to a cluster
-    /// variable. If the import only writes a component file and does not apply it, every unset variable becomes such a reference.
+    /// Expands the variables in a value that is passed to an instance. A required variable that is not set becomes a reference to
+    /// a cluster variable. If the project is only converted, not applied, this happens to every unset variable.
     /// </summary>
     public string ForInstance(YamlNode? node)
     {
@@ -271,8 +270,7 @@ internal sealed partial class ComposeInterpolator
     public string ReplaceSecrets(string text) => _secrets.ReplaceSecrets(text);
 
     /// <summary>
-    /// Returns the placeholder for an instance or cluster variable. <see cref="ForComponent"/> later converts it to component
-    /// file syntax.
+    /// Returns a placeholder for a variable. <see cref="ForComponent"/> later converts it to component file syntax.
     /// </summary>
     public static string Variable(string name) => $"{Open}{name}{Close}";
 
@@ -294,7 +292,7 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
     public static string ForComponent(string text)
     {
-        // Escape an unclosed "${" only if a variable follows it. Without the escape, that variable's closing brace would be read
+        // An unclosed "${" needs escaping only if a variable follows it. That variable's closing brace would otherwise be taken
         // as the end of the "${".
         var end = text.LastIndexOf(Close) + 1;
         return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..]))

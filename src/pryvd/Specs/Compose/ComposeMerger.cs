@@ -102,7 +102,7 @@ internal static class ComposeMerger
     private static YamlNode Merge(YamlNode lower, YamlNode upper, string path) =>
         (lower, upper) switch
         {
-            // Preserve a YAML tag such as !reset or !override, because the tag must also apply to files with lower precedence.
+            // Keep a YAML tag such as !reset or !override, because it must also apply to the files merged beneath this one.
             _ when upper.Tag.Length > 0 || lower.Tag == YamlTags.Reset || ReplacedKeys.Contains(path) => upper,
             _ when Pairs.Contains(path) => new YamlList(upper.At, [.. Items(lower), .. Items(upper)]) { Tag = lower.Tag },
             (_, YamlText { IsNull: true }) => lower,

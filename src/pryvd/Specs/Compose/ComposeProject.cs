@@ -8,7 +8,6 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 public static partial class ComposeProject
 {
-    /// <summary>Imports a compose project.</summary>
     /// <param name="file">Name of the compose file, used in messages to the user.</param>
     /// <param name="environment">Provides the variables and files that the compose file references.</param>
     public static ImportedProject Import(string file, string yaml, ComposeEnvironment environment)

@@ -138,7 +138,7 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
 
-    /// <summary>Records a warning that the imported service would be missing data that it can access under compose.</summary>
+    /// <summary>Warns that the imported service would lack data that it has under compose.</summary>
     public void AddMissingData(SourcePosition at, string advice) =>
         notes.MissingData.Add(new ImportNote(at.File ?? notes.File, at.Line, "volumes", advice));
 

@@ -4,19 +4,16 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Infers a compose project's data folders from the component that the cluster already stores for the project. This is needed
-/// when the cluster's stored mapping of volumes to folders lacks a folder. That happens if version 0.4 created the folder, or if
-/// the project was first converted to a component file and that file was applied.
+/// Works out a compose project's data folders from the component already in the cluster. This is needed when the saved volume
+/// mapping lacks a folder: either version 0.4 created it, or the project was applied as a converted component file.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
 {
-    /// <summary>The services (parts) in the component's current version.</summary>
+    /// <summary>The services in the component's current version.</summary>
     public IReadOnlyList<ComponentSpec> Parts { get; } = versions is [var current, ..] ? current.Parts : [];
 
-    /// <summary>
-    /// Returns the name of the data folder that a service (part) currently mounts at a container path, or null if there is none.
-    /// </summary>
+    /// <summary>Returns the name of the data folder that a service mounts at the given container path, or null.</summary>
     public string? FolderAt(string part, string target) =>
         Parts.FirstOrDefault(known => known.Name == part)?.Folders.GetValueOrDefault(target);
 
@@ -24,7 +21,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     /// Returns the name of the existing data folder for a volume. Returns null for a new volume, even if another volume was
     /// previously mounted at the same path.
     /// </summary>
-    /// <param name="path">The path from which the folder name would be derived if the volume were new.</param>
+    /// <param name="path">The path that a new volume's folder would be named after.</param>
     /// <param name="isTaken">Returns whether a data folder already belongs to another volume or host path.</param>
     public string? NameOf(Service service, ServiceVolume volume, string path, Func<string, bool> isTaken)
     {
@@ -50,7 +47,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     public static bool IsPrivate(string name) => ProjectPath.IsBelow(name, SpecRules.PrivateFolders);
 
     /// <summary>
-    /// Describes how the stored component versions use a data folder. Returns null if no version uses the folder.
+    /// Describes how the component's current and earlier versions use a data folder. Returns null if none of them uses it.
     /// </summary>
     public RecordedFolder? Describe(string name)
     {
@@ -71,9 +68,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         };
     }
 
-    /// <summary>
-    /// Whether the files of this volume are embedded in the current component version, in the settings for this service.
-    /// </summary>
+    /// <summary>Whether the component's current version embeds this volume's files for this service.</summary>
     public bool IsEmbedded(Service service, ServiceVolume volume) =>
         Parts.Any(part => part.Name == service.Name && HasFilesBelow(part, volume.Target));
 
@@ -87,8 +82,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
             .ToLookup(folder => folder.Name, folder => folder.Mount, StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns the service's existing data folders whose container path is no longer a mount point in the compose file. The
-    /// volume that used such a folder may now be mounted at another path.
+    /// Returns the service's existing data folders whose container path is no longer mounted in the compose file. Their volumes
+    /// may now be mounted at other paths.
     /// </summary>
     private IEnumerable<string> UnmountedFolders(Service service) =>
         versions
@@ -104,8 +99,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         && (name == FolderNames.NameOf(path) || name == path[(path.LastIndexOf('/') + 1)..]);
 
     /// <summary>
-    /// Whether the current component version mounts this writable file but defines no initial content for it. This is the case
-    /// after a running compose project was migrated.
+    /// Whether the component mounts this writable file without defining its initial content. This happens after a running compose
+    /// project was migrated to pryvd.
     /// </summary>
     /// <param name="name">The file's path in the instance's data folder.</param>
     public bool IsPopulated(string name) =>
@@ -123,8 +118,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
                 && part.Folders[target] == outer + target[above.TrimEnd('/').Length..]
             );
 
-    // Matches the numeric suffix that distinguishes data folders with the same name. Until version 0.4, a folder was named after
-    // the last segment of its path.
+    // Matches the number that tells apart data folders with the same name. Until version 0.4, folders were named after the last
+    // segment of their path, so names could repeat.
     [GeneratedRegex("-[0-9]+$", RegexOptions.CultureInvariant)]
     private static partial Regex NumericSuffix();
 }

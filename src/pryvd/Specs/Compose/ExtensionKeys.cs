@@ -13,13 +13,13 @@ internal static class ExtensionKeys
     private const string Parts = "parts";
 
     /// <summary>
-    /// Number of nesting levels down to which x-pryvd keys are merged with the keys that the import generated. At deeper levels,
-    /// an x-pryvd value replaces the generated value as a whole.
+    /// How many levels deep x-pryvd keys are merged into the generated component. Below that, an x-pryvd value replaces the
+    /// generated value as a whole.
     /// </summary>
     private const int MergeDepth = 2;
 
     /// <summary>Merges the extension keys into a generated component. They take precedence over the generated values.</summary>
-    /// <param name="component">The component file generated from the project.</param>
+    /// <param name="component">The text of the component file that was generated from the compose project.</param>
     /// <param name="project">The compose file, merged with its overrides.</param>
     public static string MergeInto(string component, YamlMap project)
     {

@@ -1,6 +1,6 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The variables and the base folder used to evaluate one compose file.</summary>
+/// <summary>The variables and the base folder that apply while one compose file is read.</summary>
 /// <param name="Folder">The base folder for relative paths, relative to the project folder; empty for the project folder
 /// itself.</param>
 /// <param name="ValueOf">Returns a variable's value, or null if it is not set.</param>

@@ -5,9 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Maps each mount source (a volume or host folder) to a subfolder of the instance's data folder. As in compose, a volume is
-/// identified by its name in the container engine, and a host folder by its absolute path. The mapping is permanent, and a
-/// subfolder is never reused for another mount source.
+/// Maps each volume or host folder to a subfolder of the instance's data folder. As in compose, a volume is identified by its
+/// engine name and a host folder by its absolute path. The mapping is permanent, and subfolders are never reused.
 /// </summary>
 internal sealed partial class FolderNames
 {
@@ -21,7 +20,7 @@ internal sealed partial class FolderNames
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
     private readonly HashSet<string> _topNames = new(StringComparer.Ordinal);
 
-    /// <summary>Loads the existing folder mapping.</summary>
+    /// <summary>Loads the saved mapping from volumes to data folders.</summary>
     /// <param name="mounted">The volumes and host folders that the project currently mounts.</param>
     public FolderNames(ComposeEnvironment environment, IReadOnlySet<string> mounted)
     {
@@ -29,8 +28,8 @@ internal sealed partial class FolderNames
         var earlier = environment with { Folder = environment.Record.Folder };
         foreach (var (recorded, folder) in environment.Record.Sources)
         {
-            // The project folder may have moved since the mapping was recorded. Resolve a relative path against the current
-            // project folder, unless the project still mounts only the old location.
+            // The project folder may have moved. Resolve a relative path against the new folder, unless the project still mounts
+            // only the old location.
             var source = recorded.StartsWith('.') ? environment.Absolute(recorded) : recorded;
             var old = recorded.StartsWith('.') ? earlier.Absolute(recorded) : recorded;
             Set(mounted.Contains(old) && !mounted.Contains(source) ? old : source, folder);
@@ -49,8 +48,7 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Assigns a data folder to a new volume or host path. If the new path lies inside a known host path, its data folder is
-    /// placed inside the data folder of that host path.
+    /// Chooses the data folder for a new volume or host path. Nested host paths get data folders that are nested in the same way.
     /// </summary>
     /// <param name="path">The path from which the folder name is derived.</param>
     public void Add(string source, string path)
@@ -79,8 +77,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Handles host paths that lie inside another mounted host path and have no data of their own. Each inner path is mapped into
-    /// the data folder of the outer path, because services write to the inner path through the outer mount.
+    /// Handles host paths that lie inside another mounted host path and have no data of their own. Each is mapped into the outer
+    /// path's data folder, because services write to it through the outer mount.
     /// </summary>
     public void NestUnwritten()
     {
@@ -94,8 +92,8 @@ internal sealed partial class FolderNames
     }
 
     /// <summary>
-    /// Returns the writable host paths that lie inside another mounted host path but have a separate data folder. This happens if
-    /// the enclosing path was added to the project after the inner path.
+    /// Returns the writable host paths that lie inside another mounted host path but have their own data folder. This happens if
+    /// the outer path was added to the project later.
     /// </summary>
     public IReadOnlyList<string> Displaced() =>
         [

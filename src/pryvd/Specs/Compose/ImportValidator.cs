@@ -60,8 +60,7 @@ internal static class ImportValidator
             var key = words is ["container", var setting, ..] ? setting : words[0];
             string[] sources = [.. ComposeKeys.GetValueOrDefault(key, key).Split(' '), "x-pryvd"];
 
-            // If the component as a whole exceeds a limit, report the error at the service that uses the largest share of that
-            // limit.
+            // If the whole component exceeds a limit, report the error at the service that contributes the most.
             var entries = (owner.Count > 0 ? owner : services).SelectMany(service => (service.Value as YamlMap)?.Entries ?? []);
             var cause = sources
                 .SelectMany(source => entries.Where(entry => entry.Key.Value == source).OrderByDescending(SizeOf))

@@ -28,9 +28,8 @@ public sealed record ImportedProject(
     public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>
-    /// Warnings about data that services can access under compose but would be missing in pryvd. Each warning explains how to
-    /// preserve the data. If the project is only converted and not applied, these warnings also appear in the general list of
-    /// notes.
+    /// Warnings about data that the services can access under compose but not under pryvd. Each warning explains how to keep the
+    /// data. If the project is only converted, not applied, the general import notes repeat these warnings.
     /// </summary>
     public IReadOnlyList<ImportNote> MissingData { get; init; } = [];
 
@@ -39,12 +38,10 @@ public sealed record ImportedProject(
 }
 
 /// <summary>
-/// A data folder that one service (part) of the component mounts. Services that share a folder have the same
+/// A data folder that one compose service mounts. If several services share a folder, their records have the same
 /// <paramref name="Home"/>.
 /// </summary>
-/// <param name="Part">
-/// Name of the compose service that mounts the folder. The component's corresponding part has the same name.
-/// </param>
+/// <param name="Part">Name of the compose service that mounts the folder. The service keeps this name in the component.</param>
 /// <param name="Target">The path in the container.</param>
 /// <param name="Source">The volume name in the container engine, or a host path as written in the compose file; empty for an
 /// anonymous volume.</param>

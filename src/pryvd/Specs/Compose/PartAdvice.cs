@@ -1,8 +1,8 @@
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Advice for compose keys that are not supported when a service is imported as one program (part) of a component. Most of these
-/// keys have no effect in pryvd or need no conversion.
+/// Advice for the user about compose keys that pryvd does not import. Most of these keys have no effect in pryvd or need no
+/// conversion.
 /// </summary>
 internal static class PartAdvice
 {

@@ -11,7 +11,7 @@ namespace Pryvd.Specs.Compose;
 /// Writes the container engine settings of a service that differ from the defaults. The setting names are the same in compose
 /// files and component files.
 /// </summary>
-/// <param name="volumeSettings">The settings derived from the service's volumes, by name.</param>
+/// <param name="volumeSettings">Container settings that come from the service's volumes, by setting name.</param>
 /// <param name="isLabelled">Whether any service reads container labels from the engine.</param>
 /// <param name="usesHostNetwork">Whether the container uses the node's network. The engine cannot change network settings in that
 /// case.</param>
@@ -210,8 +210,8 @@ internal sealed class PartSettings(
             : service.Keys.Strings(name);
 
     /// <summary>
-    /// Returns the container labels, with secrets replaced by cluster variables; some programs read secrets from labels. Only
-    /// labels that reference a cluster variable are converted to component file syntax.
+    /// Returns the container labels, with secrets replaced by cluster variables, because some programs read secrets from labels.
+    /// Labels without such a variable are left unconverted.
     /// </summary>
     private IEnumerable<string> Labels()
     {

@@ -5,7 +5,7 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Converts the volumes of a service to data folders, embedded files, bundles (uploaded folders), host mounts or network shares.
+/// Converts a service's volumes to data folders, embedded files, uploaded folders, host mounts or network shares.
 /// </summary>
 internal sealed partial class PartVolumes
 {
@@ -46,7 +46,7 @@ internal sealed partial class PartVolumes
         _bundles.AddRange(named.Where(file => file.IsBundle).Select(file => (file.Content, file.Mount)));
     }
 
-    /// <summary>The container settings derived from the volumes, by name.</summary>
+    /// <summary>The container settings that the service's volumes require, keyed by setting name.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings =>
         new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal)
         {
@@ -58,8 +58,8 @@ internal sealed partial class PartVolumes
     private int RemainingFileCount => SpecLimits.Files - _namedFileCount - _files.Count;
 
     /// <summary>
-    /// Whether the service lists its own bundles (folders uploaded to the cluster) under x-pryvd. These replace the bundles that
-    /// the import generates.
+    /// Whether the compose service lists the folders to upload itself, under x-pryvd.bundles. That list replaces the one that the
+    /// import would generate.
     /// </summary>
     private bool HasOwnBundles => (_service.Keys.Peek("x-pryvd") as YamlMap)?.Find("bundles") is not null;
 
@@ -151,7 +151,7 @@ internal sealed partial class PartVolumes
 
     /// <summary>
     /// Adds a mounted folder or file that no service writes to. If possible, its content is embedded in the component file or
-    /// uploaded to the cluster as an archive (bundle). An empty folder becomes a data folder.
+    /// uploaded to the cluster as an archive. An empty folder becomes a data folder.
     /// </summary>
     private void AddConfiguration(ServiceVolume volume)
     {
@@ -188,9 +188,9 @@ internal sealed partial class PartVolumes
     }
 
     /// <summary>
-    /// Whether to embed the files in the component file instead of uploading them as an archive (bundle). Embedded files are
-    /// readable in the component file, and their secrets are stored as cluster secrets. A bundle is closer to a compose mount,
-    /// because it hides all of the image's files in that folder.
+    /// Whether to embed the files in the component file instead of uploading them as an archive. Embedded files are readable
+    /// there, and their secrets become cluster secrets. An archive behaves more like a compose mount, because it hides the
+    /// image's files in that folder.
     /// </summary>
     private bool IsBetterEmbedded(ServiceVolume volume, IReadOnlyList<ProjectFiles.File> files) =>
         volume.IsFile
@@ -266,10 +266,7 @@ internal sealed partial class PartVolumes
         }
     }
 
-    /// <summary>
-    /// Packages the local files of a data folder as an archive (bundle) to upload to the cluster, or reports why that is not
-    /// possible.
-    /// </summary>
+    /// <summary>Packs a folder's local files into an archive for upload, or reports why it cannot.</summary>
     private void AddLocalFiles(ServiceVolume volume)
     {
         var folder = _folders.RecordOf(volume);

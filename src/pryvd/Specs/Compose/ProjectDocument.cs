@@ -193,8 +193,8 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
     /// <summary>
     /// Resolves a service's 'extends' key. If the key cannot be resolved, it is left in place and reported later.
     /// </summary>
-    /// <param name="service">One of the services in <paramref name="beside"/>.</param>
-    /// <param name="source">The variables and base folder of the file that defines the service.</param>
+    /// <param name="service">The service to resolve. It is defined in <paramref name="beside"/>.</param>
+    /// <param name="source">The variables and base folder of the compose file that defines the service.</param>
     /// <param name="chain">The services resolved so far, used to detect cycles.</param>
     private YamlMap Extended(YamlMap service, YamlMap beside, FileContext source, IReadOnlyList<YamlMap> chain)
     {

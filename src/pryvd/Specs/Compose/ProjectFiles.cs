@@ -230,8 +230,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>
-    /// Returns content that is written inline in the compose file. Content with a private key is treated as one secret, even if
-    /// it contains other secrets.
+    /// Returns content that is written inline in the compose file. If it contains a private key, the whole content is one secret,
+    /// so the secrets inside it are not replaced separately.
     /// </summary>
     private static string InlineContent(ComposeSection definition, YamlNode content) =>
         definition.Fill(content) is var expanded && PrivateKey().IsMatch(expanded)
@@ -245,9 +245,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         return name;
     }
 
-    /// <summary>
-    /// Returns a short, recognizable path for a file, relative to the folder that holds the service's embedded files.
-    /// </summary>
+    /// <summary>Returns a short, recognizable relative path under which a file is embedded in the component.</summary>
     private string RelativePathOf(string path) =>
         string.Join(
             '/',
@@ -279,8 +277,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         public bool IsWritten { get; init; }
 
         /// <summary>
-        /// Whether the file cannot be embedded and is uploaded separately, as an archive (bundle). If true, the content field
-        /// holds the file's path.
+        /// Whether the file is uploaded as an archive, because it cannot be embedded. The content field then holds the file's
+        /// path.
         /// </summary>
         public bool IsBundle { get; init; }
 

@@ -4,9 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files in pryvd if
-/// and only if they share files in compose. After the compose file is edited, each service sees the same data that it would see
-/// in compose.
+/// Maps compose volumes to subfolders of the instance's data folder. Mounts share files exactly when they would in compose, even
+/// after the compose file is edited.
 /// </summary>
 internal sealed partial class ProjectFolders
 {
@@ -92,8 +91,8 @@ internal sealed partial class ProjectFolders
     }
 
     /// <summary>
-    /// Returns the host folders that are nested inside this volume in compose, but have a separate data folder in pryvd. Each
-    /// such folder needs an extra mount. A folder is omitted if another volume of the service is mounted over its container path.
+    /// Returns the subfolders of this volume that pryvd stores separately, and that therefore need their own mount. A subfolder
+    /// is omitted if another volume of the service is mounted over it.
     /// </summary>
     public IEnumerable<(RecordedFolder Folder, string Target)> DisplacedIn(Service service, ServiceVolume volume)
     {
@@ -129,8 +128,8 @@ internal sealed partial class ProjectFolders
         _known.Contains(SourceOf(volume)) || ProjectPath.Ancestors(SourceOf(volume)).Any(_known.Contains);
 
     /// <summary>
-    /// Whether the volume contains static configuration that no service writes to. A writable mount of the whole project folder
-    /// is ignored here. Otherwise every file in the project would count as written.
+    /// Whether the volume contains configuration that no service writes to. A writable mount of the whole project folder does not
+    /// count as writing, because it would cover every file.
     /// </summary>
     public bool IsConfiguration(ServiceVolume volume) =>
         volume.IsConfiguration
@@ -144,8 +143,8 @@ internal sealed partial class ProjectFolders
         BelongsToMachine(volume) || (volume is { IsPath: true, IsFile: false, Source: ['/', ..] } && IsConfiguration(volume));
 
     /// <summary>
-    /// Whether a host mount includes a location where compose stored the project's data. The files there become outdated, because
-    /// pryvd stores that data in the instance's data folder.
+    /// Whether a mounted host folder contains the place where compose stored the project's data. Those files will go stale,
+    /// because pryvd stores the data elsewhere.
     /// </summary>
     public bool ShowsOldData(ServiceVolume volume) =>
         EngineVolumes().IsMatch(volume.Source)
@@ -157,9 +156,8 @@ internal sealed partial class ProjectFolders
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
 
     /// <summary>
-    /// Tells the user about data folders that the current component version writes to but the edited compose file no longer
-    /// mounts. If a new, empty folder may have replaced one of them, a missing-data warning is added. Call this after adding all
-    /// volumes.
+    /// Tells the user about data folders that the component writes to now, but that the edited compose file no longer mounts.
+    /// Warns of missing data if a new, empty folder may have replaced one of them. Call this after adding all volumes.
     /// </summary>
     public void NoteUnmounted(ComposeSection document)
     {
@@ -235,7 +233,7 @@ internal sealed partial class ProjectFolders
         }
     }
 
-    /// <summary>Assigns names to all data folders in file order, with parent folders before their subfolders.</summary>
+    /// <summary>Names all data folders in the order of the compose file, parents before subfolders.</summary>
     private void AssignNames()
     {
         var bySource = _dataMounts.ToLookup(mount => mount.Source, StringComparer.Ordinal);
@@ -272,8 +270,8 @@ internal sealed partial class ProjectFolders
 
         Names.Add(source, PathOf(volume));
 
-        // If the cluster has no stored mapping of volumes to folders, reuse an existing data folder with the same name. Such a
-        // folder is assumed to hold the same volume, mounted by a service that was since renamed.
+        // With no saved mapping of volumes to folders, reuse an existing data folder of the same name. It is assumed to be the
+        // same volume, from a service that was renamed.
         if (_environment.Record.Sources.Count == 0 && Existing.Describe(Names.All[source].Name) is { } existing)
         {
             Names.Set(source, existing);
@@ -286,9 +284,8 @@ internal sealed partial class ProjectFolders
         !volume.IsPath && (volume.Source.Length == 0 || volume.Source.Contains(':', StringComparison.Ordinal));
 
     /// <summary>
-    /// Returns the data folder name for an anonymous volume. As in compose, the volume reuses any data that the service had at
-    /// the same container path. If there is no such data, the volume is stored in the service's private folder, along with the
-    /// volumes that the image declares.
+    /// Returns the folder name for an anonymous volume. As in compose, data that the service had at the same path is reused.
+    /// Otherwise the volume goes into the service's private folder, next to the volumes that the image declares.
     /// </summary>
     private string AnonymousName(Service service, ServiceVolume volume)
     {
@@ -301,7 +298,7 @@ internal sealed partial class ProjectFolders
             ? _environment.Absolute(volume.Source)
             : $"{FolderNames.VolumePrefix}{EngineVolumeName(volume.Source)}/{volume.Subpath}".TrimEnd('/');
 
-    /// <summary>Returns the path from which a folder name is derived.</summary>
+    /// <summary>Returns the path on which the name of the volume's data folder is based.</summary>
     private static string PathOf(ServiceVolume volume) =>
         volume.IsPath || volume.Subpath.Length == 0 ? volume.Source : $"{volume.Source}/{volume.Subpath}";
 
@@ -365,9 +362,7 @@ internal sealed partial class ProjectFolders
         }
 
         /// <summary>Whether a path is in the set, or is an ancestor or descendant of a path in the set.</summary>
-        /// <param name="counts">
-        /// Given a folder in the set, returns whether the paths inside that folder count as overlapping it.
-        /// </param>
+        /// <param name="counts">Decides, for a folder in the set, whether paths inside that folder count as an overlap.</param>
         public bool Overlaps(string path, Func<string, bool> counts) =>
             _paths.Contains(path)
             || _above.Contains(path)

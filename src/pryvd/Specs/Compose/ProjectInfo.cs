@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>Information shared by all services of a compose file: its networks and its reverse proxy.</summary>
 /// <param name="InternalNetworks">Names of the internal networks, which have no outside access.</param>
-/// <param name="Middlewares">The kind of each Traefik middleware, by name.</param>
+/// <param name="Middlewares">Maps the name of each Traefik middleware to its type.</param>
 /// <param name="IsExposedByDefault">Whether Traefik also exposes services that do not opt in.</param>
 internal sealed partial record ProjectInfo(
     IReadOnlySet<string> InternalNetworks,
@@ -35,7 +35,7 @@ internal sealed partial record ProjectInfo(
         )
         && Proxy().IsMatch(((service.Peek("image") ?? service.Peek("build")) as YamlText)?.Value ?? "");
 
-    /// <summary>Collects the information from a project.</summary>
+    /// <summary>Collects the project-wide facts from a compose project.</summary>
     /// <param name="yaml">The text of all files of the project.</param>
     /// <param name="services">The services, by name.</param>
     public static ProjectInfo Create(

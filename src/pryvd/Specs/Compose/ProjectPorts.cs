@@ -49,9 +49,9 @@ internal sealed class ProjectPorts
     }
 
     /// <summary>
-    /// Filters the compose mappings of one published port. In pryvd, a port uses the same bind addresses for TCP and UDP, and
-    /// these are taken from the first protocol listed. A mapping for another protocol with different addresses is dropped,
-    /// because it could otherwise be exposed more widely than intended.
+    /// Filters the compose port mappings for one published port. pryvd binds TCP and UDP to the same addresses: those of the
+    /// first protocol listed. A mapping for another protocol with different addresses is dropped, because it could be exposed
+    /// more widely than intended.
     /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {
@@ -122,7 +122,7 @@ internal sealed class ProjectPorts
         );
     }
 
-    /// <summary>Returns the name of a service port to which a host name is routed.</summary>
+    /// <summary>Returns the name for a service's port that receives requests for a host name.</summary>
     public string NameOf(Service service, int number) =>
         RoutedPort(service, number, ServicePart.NetworkOf(service, _services) == "node");
 

@@ -13,7 +13,7 @@ public sealed record ProjectRecord(string Machine, string Folder, IReadOnlyDicti
     public static readonly ProjectRecord None = new("", "", new Dictionary<string, RecordedFolder>());
 }
 
-/// <summary>The location of a volume or host path within the instance's data folder.</summary>
+/// <summary>The subfolder of an instance's data folder that holds a compose volume or host path.</summary>
 /// <param name="Name">The path within the data folder.</param>
 public sealed record RecordedFolder(string Name)
 {
@@ -26,8 +26,8 @@ public sealed record RecordedFolder(string Name)
     public bool IsFile { get; init; }
 
     /// <summary>
-    /// Whether the local files are no longer copied to the cluster, because the cluster has its own data for this folder. This is
-    /// the case after a running compose project was migrated.
+    /// True if the cluster has its own data for this folder, so local files are no longer uploaded to it. This is the case after
+    /// a running compose project was migrated.
     /// </summary>
     public bool IsDetached { get; init; }
 

@@ -6,8 +6,10 @@ namespace Pryvd.Specs.Compose;
 /// Infers the variables that a running compose project was started with, from the settings of its containers. The current
 /// environment may differ: sudo drops exported variables and changes HOME, and compose does not remember <c>--env-file</c>.
 /// </summary>
-/// <param name="Values">The inferred values that differ from the current environment.</param>
-/// <param name="Unset">The variables that were also unset when the project was started.</param>
+/// <param name="Values">
+/// The variable values with which the project was started, where they differ from the current environment.
+/// </param>
+/// <param name="Unset">The variables that are not set now, and were not set when the compose project was started either.</param>
 public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values, IReadOnlySet<string> Unset)
 {
     private const string Profiles = "COMPOSE_PROFILES";
@@ -17,8 +19,10 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
     /// <summary>Infers the values that the variables had when the compose project was started.</summary>
     /// <param name="file">Name of the compose file.</param>
     /// <param name="yaml">Text of the compose file, which must be valid.</param>
-    /// <param name="running">The settings of each service's running containers, by compose key. Named settings have the form
-    /// NAME=VALUE.</param>
+    /// <param name="running">
+    /// For each service, the settings of its running containers, by compose key. Settings such as environment variables have the
+    /// form NAME=VALUE.
+    /// </param>
     public static RunningVariables Infer(
         string file,
         string yaml,
@@ -72,8 +76,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         open = [.. open.Where(item => !item.IsSame)];
         Solve();
 
-        // Assume that the variables that could not be inferred still have their current values, and try again to infer the
-        // others.
+        // Some variables could not be inferred. Assume that they still have their current values, and try again.
         known = CurrentValues(open.SelectMany(item => ComposeInterpolator.NamesIn(item.Open)).Concat(same));
         Solve();
         return new RunningVariables(
@@ -141,8 +144,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
     }
 
     /// <summary>
-    /// Returns the service settings that can be read from its running containers. Each setting is returned twice: unexpanded, and
-    /// expanded with the current variables.
+    /// Returns the compose settings whose actual values can be read from the service's running containers. Each result has the
+    /// setting's text before and after the current variables are substituted.
     /// </summary>
     private static IEnumerable<(string Key, string Open, string Filled)> ObservableValues(
         ComposeSection service,
@@ -183,8 +186,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
             yield return (key, interpolator.Unfilled(service.Peek(key)), interpolator.Interpolate(service.Peek(key)));
         }
 
-        // Skip a port entry that consists only of a variable. Its value cannot be inferred, because the port that the container
-        // engine reports also includes a host port that the engine chose.
+        // Skip a port entry that is just a variable. Its value cannot be inferred from the running container, because the engine
+        // may have added a host port of its own choice.
         foreach (
             var port in ((service.Peek("ports") as YamlList)?.Items.OfType<YamlText>() ?? []).Where(port =>
                 !ComposeInterpolator.IsVariable(interpolator.Unfilled(port))

@@ -39,8 +39,10 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly HashSet<string> _publicValues = new(StringComparer.Ordinal);
 
-    /// <summary>Returns a variable's value with its secrets replaced by cluster variables.</summary>
-    /// <param name="command">A shell command that prints the value; null if the user must put it into a file.</param>
+    /// <summary>Returns the value with each secret in it replaced by a reference to a cluster variable.</summary>
+    /// <param name="command">
+    /// A shell command that prints the secret, or null if the user must supply the secret in a file.
+    /// </param>
     public string Seal(string name, string value, string? command)
     {
         if (PublicVariableName().IsMatch(name))
@@ -72,8 +74,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
         SecretScanner.IsSecretArgument(option, word) ? Reference(option.TrimStart('-'), word) : word;
 
     /// <summary>
-    /// Records a value that is not secret, such as a user name. If a password equals this value, other occurrences of the value
-    /// are not treated as secrets.
+    /// Registers a value that is not secret, such as a user name. If a password happens to have the same value, only the password
+    /// itself is treated as a secret.
     /// </summary>
     public void AddPublicValue(string word) => _publicValues.Add(word);
 
@@ -90,8 +92,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
             ? value
             : ComposeInterpolator.Variable(ClusterVariables.Prefix + KeyOf(name, value, command));
 
-    /// <summary>Returns the name of the cluster variable for a secret.</summary>
-    /// <param name="command">See <see cref="Seal"/>.</param>
+    /// <summary>Returns the name of the cluster variable that stores a secret.</summary>
+    /// <param name="command">A shell command that prints the secret, or null if the user must put the secret into a file.</param>
     public string KeyOf(string name, string value, string? command = null)
     {
         var baseName = Sanitize(name);
@@ -115,8 +117,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Reserves and returns a cluster variable name for a value that the import cannot read. The user must then set that
-    /// variable. If the current component version already has a variable for this value, that variable is reused.
+    /// Reserves a cluster variable for a value that the import cannot read, and returns its name. The user must then set it. If
+    /// the current version already uses a variable for this value, that one is reused.
     /// </summary>
     public string KeyForMissingValue(string name)
     {
@@ -142,7 +144,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     /// Returns an unused variable name, adding a numeric suffix if needed. The suffix is needed when different files or versions
     /// assign different values to the same name.
     /// </summary>
-    /// <param name="isNew">Whether a value is being assigned to the variable now.</param>
+    /// <param name="isNew">
+    /// Whether the variable gets a new value. If so, names that the cluster already stores are skipped.
+    /// </param>
     private string AllocateKey(string name, bool isNew)
     {
         var key = name;
@@ -179,9 +183,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Returns the regular expression that finds a secret in text. A secret that is an ordinary word matches only where a value
-    /// is expected: alone, in quotes, or after a separator or an option. A secret that is short, or equals a non-secret value
-    /// such as a user name, matches only in the form -pSECRET.
+    /// Returns the regular expression that finds a secret in text. An ordinary word matches only where a value is expected:
+    /// alone, quoted, or after a separator or option. A secret that is short, or that also occurs as a public value such as a
+    /// user name, matches only as -pSECRET.
     /// </summary>
     private string PatternFor(string value)
     {
@@ -215,9 +219,7 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     /// <summary>For each secret that a text references, tells the user how to set the secret.</summary>
     /// <param name="text">Text from a component file.</param>
     /// <param name="addNote">Receives the secret's name and the advice.</param>
-    /// <param name="how">
-    /// The instructions for setting the secrets. If null, the shell command recorded for each secret is shown instead.
-    /// </param>
+    /// <param name="how">Tells the user how to set the secrets. If null, each secret's own shell command is shown.</param>
     public void AddNotes(string text, Action<string, string> addNote, string? how = null)
     {
         foreach (

@@ -34,7 +34,7 @@ internal sealed class Service(YamlText key, ComposeSection section)
 
     public required IReadOnlyList<ServiceVolume> Volumes { get; init; }
 
-    /// <summary>The services that must start first, each with its condition.</summary>
+    /// <summary>The services that must start before this one, each with its 'depends_on' condition.</summary>
     public required IReadOnlyList<(string Service, string Condition)> DependsOn { get; init; }
 
     /// <summary>The names by which other services reach this service in compose.</summary>

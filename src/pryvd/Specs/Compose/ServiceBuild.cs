@@ -4,7 +4,7 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>Describes how to build the image of a service with 'docker build'. Paths are relative to the compose file.</summary>
 /// <param name="Image">The name under which the component refers to the image.</param>
-/// <param name="Context">A folder or a URL.</param>
+/// <param name="Context">The Docker build context: a folder or a URL.</param>
 /// <param name="Options">The options of 'docker build', except for the platform and the image name.</param>
 public sealed record ServiceBuild(string Image, string Context, IReadOnlyList<string> Options)
 {

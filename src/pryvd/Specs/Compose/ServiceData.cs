@@ -2,12 +2,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Converts the volumes of a service to subfolders of the instance's data folder.</summary>
+/// <summary>Converts the volumes of a compose service to subfolders of the instance's data folder.</summary>
 internal static class ServiceData
 {
     private static readonly string[] TimeZoneFiles = ["/etc/localtime", "/etc/timezone"];
 
-    /// <summary>Writes the data folders of a service.</summary>
+    /// <summary>Writes the data folders of a compose service to the component file.</summary>
     /// <returns>The container settings for host mounts, network shares and read-only folders, by name.</returns>
     public static IReadOnlyDictionary<string, IReadOnlyList<string>> Write(
         Service service,

@@ -53,7 +53,7 @@ internal sealed class ServiceGraph
     /// Replaces the host names of compose services in a setting with variables that hold their addresses. The host names do not
     /// resolve in pryvd.
     /// </summary>
-    /// <param name="service">The service that has the setting. Its own address is always available.</param>
+    /// <param name="service">The service whose setting is being converted. It can always reach its own address.</param>
     /// <param name="setting">Name of the variable or option.</param>
     /// <param name="needed">Called with the name of each other service that is referenced.</param>
     public string ReplaceHosts(Service service, string setting, string value, Action<string> needed) =>
@@ -149,8 +149,8 @@ internal sealed class ServiceGraph
     }
 
     /// <summary>
-    /// Returns the services that this service uses even though its settings do not mention their host names. The program may
-    /// hard-code or generate the names. One-off tasks are excluded.
+    /// Returns the services that this service may use without naming them in its settings, for example through hard-coded host
+    /// names. One-off tasks are excluded.
     /// </summary>
     public IReadOnlyList<string> ImplicitlyUsedBy(Service service) =>
         [

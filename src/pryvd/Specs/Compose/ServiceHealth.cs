@@ -12,7 +12,7 @@ internal static class ServiceHealth
     /// <summary>Writes the service's health checks.</summary>
     /// <param name="convertArgument">Converts a command argument to component file syntax.</param>
     /// <param name="portName">Returns the name of a routed port of the service.</param>
-    /// <returns>Whether a check was written.</returns>
+    /// <returns>Whether a health check was written to the component file.</returns>
     public static bool Write(
         Service service,
         Func<string, string> convertArgument,

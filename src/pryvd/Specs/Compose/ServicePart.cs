@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>Writes one compose service into a component file, as an entry of the 'parts' section.</summary>
 /// <param name="all">All compose services that are included in the component.</param>
-/// <param name="others">The relationships between the services.</param>
+/// <param name="others">The dependencies between the compose services.</param>
 /// <param name="component">The writer of the component file to which the service is added.</param>
 internal sealed class ServicePart(
     Service service,
@@ -70,7 +70,7 @@ internal sealed class ServicePart(
     }
 
     /// <summary>
-    /// Returns the network that a service uses, or an empty string for the network that the project's services share.
+    /// Returns the network that a compose service uses, or an empty string if it uses the project's shared network.
     /// </summary>
     public static string NetworkOf(Service service, IReadOnlyList<Service> all)
     {

@@ -3,7 +3,7 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Reads those settings of a compose service that are needed to convert the other services.</summary>
+/// <summary>Reads the settings of a compose service that the conversion of the other services depends on.</summary>
 internal static class ServiceReader
 {
     private const string Started = "service_started";

@@ -11,8 +11,8 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
     private const int MaxRetries = 1_000;
 
     /// <summary>
-    /// Reads the restart policy. If none is set, compose never restarts the service. The import keeps that behaviour for one-off
-    /// tasks, but restarts services that look like servers.
+    /// Reads the restart policy. Without one, compose never restarts a service. The import does the same for one-off tasks, but
+    /// restarts services that look like servers.
     /// </summary>
     public static ServiceRestart Create(Service service, ServiceGraph others)
     {

@@ -54,7 +54,6 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
             ? number
             : null;
 
-    /// <summary>Writes the routes.</summary>
     /// <param name="ports">The service's ports.</param>
     public void Write(IReadOnlyList<ServicePort> ports, ComponentFileWriter component)
     {
@@ -108,7 +107,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     }
 
     /// <summary>Returns the message that tells the user why no route was created for a service.</summary>
-    /// <param name="reason">Describes the restricted traffic that the service received in compose.</param>
+    /// <param name="reason">Describes which traffic the service accepted under compose.</param>
     public static string NoRouteAdvice(string reason) =>
         $"no route was created, because the service received {reason} in compose, and a route would admit all clients. "
         + "Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";

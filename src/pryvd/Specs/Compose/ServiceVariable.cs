@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 /// <summary>An environment variable of a service.</summary>
 /// <param name="Value">The value as the program sees it.</param>
 /// <param name="File">The file that sets the variable; null for the compose file.</param>
-/// <param name="Line">The line in that file.</param>
+/// <param name="Line">The number of the line that defines the variable.</param>
 internal sealed record ServiceVariable(string Name, string Value, string? File, int Line)
 {
     /// <summary>

@@ -60,7 +60,7 @@ internal sealed partial class TraefikServices(IReadOnlyList<string> labels)
     private static partial Regex Setting();
 }
 
-/// <summary>The destination of a Traefik router.</summary>
+/// <summary>Where a Traefik router forwards its requests.</summary>
 /// <param name="Error">The reason why no route can be created, or empty if there is no error.</param>
 /// <param name="Port">The destination port, or null for the container's default port.</param>
 internal sealed record TraefikBackend(string Error, int? Port = null, bool IsHttps = false);

@@ -5,9 +5,8 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Specs.Crontabs;
 
 /// <summary>
-/// Generates unique component names for crontab entries. If a package installed the crontab, the names start with the crontab's
-/// file name, because two crontabs may run the same program. These names also get a suffix, so that they differ from the name of
-/// the package's own service.
+/// Generates unique component names for crontab entries. For a crontab installed by a package, names start with its file name,
+/// because two crontabs may run the same program. They also get a suffix, to differ from the package's own service.
 /// </summary>
 /// <param name="file">The crontab's file name; empty for a user crontab and for /etc/crontab.</param>
 /// <param name="fallback">The component name to use if no program name can be found in a crontab line.</param>
@@ -67,7 +66,7 @@ internal sealed partial class CronNames(string file, string fallback)
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
 
     /// <summary>Returns an unused component name for a command.</summary>
-    /// <param name="isOnly">Whether this is the file's only entry.</param>
+    /// <param name="isOnly">Whether the crontab has only this entry.</param>
     public string Allocate(string command, bool isOnly)
     {
         var (own, program) = (Clean(file), ProgramOf(command));

@@ -3,7 +3,6 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Crontabs;
 
-/// <summary>Parses crontabs.</summary>
 internal static partial class CrontabParser
 {
     /// <summary>Whether the first line that is not a comment or a variable is a crontab entry.</summary>

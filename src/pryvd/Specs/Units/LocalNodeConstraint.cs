@@ -12,7 +12,7 @@ internal static class LocalNodeConstraint
 {
     private const string Settings = "/etc/pryvd/pryvd.yaml";
 
-    /// <summary>Writes the constraint.</summary>
+    /// <summary>Writes a placement constraint that pins the component to this machine.</summary>
     /// <param name="addNote">Receives a message for the user if the machine's name is unknown.</param>
     public static void Write(ComponentFileWriter component, ComposeEnvironment environment, Action<string> addNote)
     {

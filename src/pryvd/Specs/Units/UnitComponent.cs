@@ -5,7 +5,6 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Specs.Units;
 
 /// <summary>Writes the component file for a systemd unit.</summary>
-/// <param name="unit">The unit's settings.</param>
 /// <param name="manager">The systemd instance that runs the unit.</param>
 /// <param name="timer">The unit's timer; null if it has none.</param>
 /// <param name="environment">The machine that the unit comes from.</param>

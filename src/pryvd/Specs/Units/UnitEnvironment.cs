@@ -9,7 +9,7 @@ namespace Pryvd.Specs.Units;
 /// </summary>
 /// <param name="file">The name of the imported file, used in messages to the user.</param>
 /// <param name="secrets">Collects the secrets that are found.</param>
-/// <param name="environment">Provides the files.</param>
+/// <param name="environment">Provides access to the files that the unit refers to.</param>
 internal sealed class UnitEnvironment(string file, SecretExtractor secrets, ComposeEnvironment environment)
 {
     private static readonly (string Key, char Folder, string Variable)[] Folders =
@@ -22,7 +22,7 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
     ];
 
     /// <summary>Reads the variables of a unit.</summary>
-    /// <param name="user">The user that the unit runs as; null if unknown.</param>
+    /// <param name="user">The Unix user that the unit runs as, or null if unknown.</param>
     public UnitVariables Read(UnitSettings unit, UnitManager manager, Account? user)
     {
         var own = new Dictionary<string, string>(StringComparer.Ordinal);

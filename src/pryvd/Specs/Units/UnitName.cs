@@ -27,8 +27,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
     private string Prefix => _stem.Split('@')[0];
 
     /// <summary>
-    /// The systemd instance name, which follows the @. For a template unit, this is a placeholder that the node later replaces
-    /// with the pryvd instance number.
+    /// The text after the @ in the unit name. For a template unit, this is a placeholder that is later replaced with the
+    /// instance's number.
     /// </summary>
     private string Instance
     {

@@ -29,8 +29,8 @@ internal static partial class UnitParser
             {
                 source = path.Groups[1].Value;
 
-                // For an instance of a systemd template unit, 'systemctl cat' prints the template file followed by its drop-in
-                // files. Assign the settings from all these files to the instance.
+                // For a unit such as app@blue, 'systemctl cat' prints the template app@.service and then its drop-in files. All
+                // their settings belong to app@blue.
                 var isOfInstance =
                     UnitFolders.TemplateOf(unit) == NameOf(source)
                     && (settings.Count == fileStart || source.EndsWith(".conf", Ordinal));

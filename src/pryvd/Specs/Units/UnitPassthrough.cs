@@ -22,8 +22,8 @@ internal sealed partial class UnitPassthrough(
     private const string ExecStartPre = "ExecStartPre";
 
     /// <summary>
-    /// The systemd settings that are not copied for a unit that runs to completion. For such a unit, each setting is either
-    /// handled by the generated script or has no effect.
+    /// The systemd settings that are not copied for a one-shot unit. Each either has no effect there or is handled by the
+    /// generated script.
     /// </summary>
     private static readonly HashSet<string> ServiceOnlySettings =
     [
@@ -125,8 +125,8 @@ internal sealed partial class UnitPassthrough(
 
         if (unit.Text(WorkingDirectory) is null)
         {
-            // Set the working directory that systemd used. Otherwise the instance would start in its pryvd data folder and would
-            // not find its existing files.
+            // Keep the working directory that the program had under systemd. Otherwise it would start in pryvd's data folder and
+            // would not find its files.
             yield return (WorkingDirectory, [manager.Owner?.Home ?? "/"]);
         }
 

@@ -1,8 +1,8 @@
 namespace Pryvd.Specs.Units;
 
 /// <summary>
-/// Builds the component command for a systemd unit. If a unit runs to completion and has several commands, they are combined into
-/// a script.
+/// Builds the command that replaces a systemd unit in the component file. If a one-shot unit has several commands, they are
+/// combined into a script.
 /// </summary>
 /// <param name="isJob">Whether the unit runs to completion.</param>
 /// <param name="variables">The variables that the commands may reference.</param>

@@ -24,7 +24,7 @@ internal static class UnitSections
     /// Removes the settings that systemd ignores. The user is told about each removed setting, unless it is in an extension
     /// section.
     /// </summary>
-    /// <param name="own">The section of the unit's type: Service or Timer.</param>
+    /// <param name="own">The section that is specific to the unit's type: Service or Timer.</param>
     public static List<UnitSetting> Effective(IEnumerable<UnitSetting> settings, string own, ImportNotes notes)
     {
         var effective = new List<UnitSetting>();

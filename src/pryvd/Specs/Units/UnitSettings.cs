@@ -95,8 +95,7 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     public void AddNote(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
 
     /// <summary>
-    /// Marks keys as unused even though they were imported, so that the user is shown the advice for these keys. The advice
-    /// explains how pryvd's behaviour differs from systemd's.
+    /// Marks imported keys as unused, so that the user sees the advice on how pryvd differs from systemd for these keys.
     /// </summary>
     public void MarkForAdvice(params string[] keys) => _taken.ExceptWith(keys);
 

@@ -26,7 +26,7 @@ internal static partial class UnitSignals
     /// Whether a command does nothing but send a signal to the main process. The signal must be valid as a component's stop
     /// signal.
     /// </summary>
-    /// <param name="signal">The signal; null for the default.</param>
+    /// <param name="signal">The signal that the command sends; null for the default signal.</param>
     public static bool IsKill(string command, out string? signal)
     {
         var kill = Kill().Match(command);

@@ -9,7 +9,7 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
 {
     private const string Calendar = "OnCalendar";
 
-    /// <summary>Writes the schedule.</summary>
+    /// <summary>Writes the systemd timer's schedule to the component file.</summary>
     /// <returns>False if cron cannot express the timer.</returns>
     public bool Write(ComponentFileWriter component)
     {

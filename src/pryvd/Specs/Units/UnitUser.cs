@@ -2,7 +2,6 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The user that a unit runs as.</summary>
 internal sealed class UnitUser
 {
     public UnitUser(UnitSettings unit, UnitManager manager, Accounts accounts)

@@ -3,7 +3,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The variables that the commands of a unit may reference.</summary>
+/// <summary>The variables that the commands of a systemd unit may reference.</summary>
 /// <param name="own">The variables set by the unit and its files, which become the component's environment.</param>
 /// <param name="provided">The variables that systemd adds.</param>
 internal sealed class UnitVariables(

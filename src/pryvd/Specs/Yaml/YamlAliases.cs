@@ -27,7 +27,7 @@ internal sealed class YamlAliases
     private readonly Dictionary<string, (YamlNode Node, int Values)> _anchors = new(StringComparer.Ordinal);
 
     /// <summary>Registers an anchor, replacing an earlier one with the same name.</summary>
-    /// <param name="nodeCount">The number of nodes below the anchored node.</param>
+    /// <param name="nodeCount">The number of YAML nodes that the anchored value contains.</param>
     public void Add(string anchor, YamlNode node, int nodeCount) => _anchors[anchor] = (node, nodeCount);
 
     public (YamlNode Node, int Values)? Find(string anchor) => _anchors.TryGetValue(anchor, out var found) ? found : null;

@@ -9,7 +9,6 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>Runs backup requests in separate processes, which get the repository's credentials in their environment.</summary>
-/// <param name="context">The context of the node's agent.</param>
 /// <param name="processes">Starts processes that outlive the daemon.</param>
 internal sealed class BackupProcessRunner(AgentContext context, JobProcess processes)
 {
@@ -48,7 +47,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         new(action, work) { After = processes.ForgetAsync };
 
     /// <summary>Runs a backup request for a job, in a process that outlives this daemon.</summary>
-    /// <param name="prepare">Prepares the data and returns the request.</param>
+    /// <param name="prepare">Prepares the data for the backup and returns the backup request.</param>
     /// <param name="cancel">Stops the process.</param>
     /// <returns>A description of the result for operators.</returns>
     public async Task<string> RunAsync(
@@ -147,6 +146,6 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
 /// <param name="Folder">The working directory of the process.</param>
 internal sealed record PreparedBackup(string Folder, BackupTaskSpec Request)
 {
-    /// <summary>The hooks that run before and after the operation, or null.</summary>
+    /// <summary>The hooks to run before and after the backup, or null.</summary>
     public SaveHooks? Hooks { get; init; }
 }

@@ -9,9 +9,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs this node's backup tasks. Restic runs in a child of pryvd's supervisor (the guard process), so a backup continues when
-/// the daemon restarts. That child process also freezes the component's writes during the backup. If the child process is killed,
-/// this class resumes the writes.
+/// Runs this node's backup tasks. Restic runs in a separate process, so a backup continues when the daemon restarts. That process
+/// also freezes the component's writes during the backup. If it is killed, this class resumes the writes.
 /// </summary>
 /// <param name="runner">Runs the processes that access the repository.</param>
 internal sealed class BackupWork(AgentContext context, BackupProcessRunner runner)
@@ -45,8 +44,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
     private string StateFolder => $"{context.Self.Paths.Data}/backup";
 
     /// <summary>Resumes (thaws) writes that a job froze, if that job ended while this node was down.</summary>
-    /// <param name="wanted">This node's current tasks.</param>
-    /// <param name="cancel">Cancels the operation.</param>
+    /// <param name="wanted">The job tasks currently assigned to this node.</param>
     /// <returns>Messages about problems that an operator must fix.</returns>
     public Task<IReadOnlyList<string>> ThawAbandonedAsync(IEnumerable<JobWork> wanted, CancellationToken cancel)
     {
@@ -92,7 +90,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             );
     }
 
-    /// <summary>Deletes temporary files and thaws writes. Returns an error message, or null.</summary>
+    /// <summary>Deletes temporary files and lets the instance accept writes again. Returns an error message, or null.</summary>
     private async Task<string?> CleanUpAsync(WorkRequest request)
     {
         request.Shutdown.ThrowIfCancellationRequested();

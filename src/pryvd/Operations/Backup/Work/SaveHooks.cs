@@ -10,13 +10,11 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The hooks that run before and after an instance is backed up, to freeze its writes or to dump its data. The backup process
-/// runs the hooks without the daemon's help, so writes resume even if the daemon is down. The daemon passes this record to the
-/// backup process in an environment variable, because hooks may contain secrets.
+/// The hooks that run before and after a backup, to freeze the instance's writes or dump its data. The backup process runs them
+/// itself, so writes resume even if the daemon is down. They are passed to it in an environment variable, because they may
+/// contain secrets.
 /// </summary>
-/// <param name="Data">
-/// The daemon's data folder. It is used to locate the supervisor (the guard process) that runs the hooks.
-/// </param>
+/// <param name="Data">The daemon's data folder, needed to find the guard process that runs the hooks.</param>
 /// <param name="Before">The hook that must succeed before anything is saved, or null.</param>
 internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook? Before)
 {
@@ -29,7 +27,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     public ReadyHook? After { get; init; }
 
     /// <summary>
-    /// Path of the file which records that the instance's writes are frozen, or null if writes are not frozen. If resuming the
+    /// Path of a flag file that exists while the instance's writes are frozen. Null if they are not frozen. If resuming the
     /// writes fails, the file remains and the daemon retries.
     /// </summary>
     public string? Note { get; init; }
@@ -99,8 +97,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     }
 
     /// <summary>
-    /// Briefly pauses the instance's writes with the 'freeze' hook or, without that hook, by pausing all of its processes. Writes
-    /// resume even after cancellation.
+    /// Briefly pauses the instance's writes with its 'freeze' hook. Without that hook, pauses all its processes. Writes resume
+    /// even after cancellation.
     /// </summary>
     /// <param name="work">The function that finishes copying the files. It is cancelled when the pause limit is reached.</param>
     /// <returns>Why the copied files are not a consistent snapshot, or null if they are consistent.</returns>

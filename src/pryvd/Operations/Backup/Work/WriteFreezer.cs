@@ -10,8 +10,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Freezes the writes of components during a backup (<see cref="SaveHooks"/>) and resumes them whether or not the backup
-/// succeeds. Each freeze is first recorded on disk, so that writes can be resumed even if the backup process is killed.
+/// Freezes a component's writes during a backup (<see cref="SaveHooks"/>) and resumes them even if the backup fails. Each freeze
+/// is first recorded on disk, in case the backup process is killed.
 /// </summary>
 internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver driver)
 {
@@ -91,7 +91,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         return null;
     }
 
-    /// <summary>Resumes (thaws) the frozen writes of all instances that no job is working on.</summary>
+    /// <summary>Resumes writes in all instances that are still frozen although no job is working on them.</summary>
     /// <param name="busy">Instances that a job is working on. The job thaws them itself.</param>
     /// <returns>Warnings for the operator.</returns>
     public async Task<IReadOnlyList<string>> ThawAbandonedAsync(
@@ -110,8 +110,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         {
             if (state.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != self)
             {
-                // Keep the record of the frozen writes as long as the data folder exists. A removed instance may be recreated,
-                // and its data would still be frozen.
+                // As long as the data folder exists, remember that its writes are frozen. The instance may be recreated and would
+                // then find its data still frozen.
                 if (!Directory.Exists(paths.Home(instance)))
                 {
                     _pendingThaws.Delete(instance);
@@ -141,8 +141,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     }
 
     /// <summary>
-    /// Returns true if a move or failover job is waiting for the instance to become healthy on this node. An instance with frozen
-    /// writes may fail its health checks, so the 'thaw' hook must run without waiting for that job to end.
+    /// Returns true if a move or failover job is waiting for the instance to become healthy on this node. Frozen writes must then
+    /// be resumed without waiting for the job to end, because they may make the health checks fail.
     /// </summary>
     private static bool HasArrived(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.Find(instance) is { } assignment

@@ -20,8 +20,8 @@ internal sealed class CloneWork(AgentContext context)
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromHours(12);
 
     /// <summary>
-    /// Arguments for 'find' that select the files that belong to the original instance's running processes: sockets, hard-linked
-    /// named pipes, PID files and lock files.
+    /// Arguments for 'find' that match files used only by running processes: sockets, hard-linked named pipes, PID files and lock
+    /// files.
     /// </summary>
     private static readonly string[] RuntimeFiles = (
         "( -type s -o -type p -links +1 "

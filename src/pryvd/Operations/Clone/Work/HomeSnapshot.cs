@@ -34,8 +34,8 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
 
         DurableFile.CreateFolder(folder);
 
-        // Only files older than the given date are hard-linked, so passing the Unix epoch disables hard links. A clone must not
-        // share any file with the original instance.
+        // A clone must not share any file with the original instance. TreeCopy hard-links only files older than the given date,
+        // so passing the Unix epoch disables hard links.
         var tree = new TreeCopy(paths.Home(instance), folder, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch);
         await using var driver = new GuardDriver(paths.Data);
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)

@@ -35,7 +35,7 @@ internal static class ExecChunks
 
     public static ProgramOutput OutputOf(StreamPiece chunk) => chunk.Output ?? new ProgramOutput { Data = chunk.Data };
 
-    /// <summary>Adapts the chunks from a remote caller to the input of an exec session on this node.</summary>
+    /// <summary>Converts the data received from another node into input for a <c>pryvd exec</c> command on this node.</summary>
     public sealed class Input(IAsyncStreamReader<StreamPiece> from) : IAsyncStreamReader<ProgramInput>
     {
         public ProgramInput Current => from.Current.Input ?? new ProgramInput { Data = from.Current.Data };

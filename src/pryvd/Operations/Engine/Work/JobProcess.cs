@@ -29,8 +29,8 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     /// Starts the process for a job task and waits for it to exit. A process that was started before a daemon restart is not
     /// started again.
     /// </summary>
-    /// <param name="prepare">Builds the final start request from a default one.</param>
-    /// <param name="cancel">Stops the process.</param>
+    /// <param name="prepare">Receives a default start request for the process and returns the request to use.</param>
+    /// <param name="cancel">Cancelling this token stops the process.</param>
     /// <exception cref="WorkException">The outcome is unknown, or the process could not be started.</exception>
     public async Task<RunEnd> RunAsync(
         WorkRequest request,

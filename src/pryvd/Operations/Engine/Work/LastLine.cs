@@ -6,8 +6,7 @@ namespace Pryvd.Operations.Work;
 internal static class LastLine
 {
     /// <summary>
-    /// Number of log lines to read. More than one is needed because pryvd's supervisor (the guard process) may append its own
-    /// lines after the process's output.
+    /// Number of log lines to read. One is not enough, because pryvd may append its own lines after the process's output.
     /// </summary>
     private const int TailLines = 5;
 

@@ -67,8 +67,8 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
         await using var output = new AnonymousPipeServerStream(PipeDirection.In);
         await using var errors = new AnonymousPipeServerStream(PipeDirection.In);
 
-        // Get the child process's pipe handles first, so that its end of each pipe stays open even if this daemon closes the
-        // other end early.
+        // Create the request first, because it takes the child's pipe handles. The child's end of each pipe then stays open even
+        // if this daemon closes its own end early.
         var request = CreateRequest(input, output, errors);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var feeding = CancelOnFailureAsync(FeedAsync(input, feed, lifetime.Token), lifetime);

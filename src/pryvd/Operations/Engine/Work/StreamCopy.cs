@@ -10,7 +10,7 @@ internal static class StreamCopy
     private const int ChunkBytes = 256 << 10;
 
     /// <summary>Reads a stream to the end and sends the data in chunks.</summary>
-    /// <param name="to">Sends one chunk. The chunk's buffer is reused after the call completes.</param>
+    /// <param name="to">Sends one chunk. The buffer is reused afterwards.</param>
     public static async Task SendAsync(Stream from, Func<StreamPiece, Task> to, CancellationToken cancel)
     {
         var buffer = new byte[ChunkBytes];

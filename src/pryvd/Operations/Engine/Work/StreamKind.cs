@@ -17,8 +17,8 @@ namespace Pryvd.Operations.Work;
 internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationToken, Task<BoundedCommand>> BuildCommand)
 {
     /// <summary>
-    /// Whether the stream can be opened only for a running job. If false, the job id in the request serves only to distinguish
-    /// the stream from other streams.
+    /// Whether the stream can be opened only for a running job. If false, the job id in the request is used only to tell streams
+    /// apart.
     /// </summary>
     public bool IsForJobs { get; init; } = true;
 
@@ -45,6 +45,6 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
 /// The unfinished job for which the stream is requested, or an empty placeholder if this kind of stream needs no job.
 /// </param>
 /// <param name="Caller">The calling node, identified by its certificate.</param>
-/// <param name="Context">The context of this node's agent.</param>
-/// <param name="Opening">The caller's opening message.</param>
+/// <param name="Context">This node's state and services.</param>
+/// <param name="Opening">The first message that the caller sent on the stream.</param>
 internal sealed record StreamRequest(ClusterState State, Job Job, NodeId Caller, AgentContext Context, StreamOpening Opening);

@@ -37,9 +37,7 @@ internal sealed class StreamServer(
 
     private readonly StreamSlots _slots = new();
 
-    /// <summary>
-    /// A server that rejects every stream request. Used on a node without an agent, which is the subsystem that runs instances.
-    /// </summary>
+    /// <summary>Rejects every stream request. Used on nodes that do not run instances.</summary>
     public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node does not run instances."));
 
     /// <summary>Creates a server for the kinds in <see cref="StreamKind.All"/>.</summary>

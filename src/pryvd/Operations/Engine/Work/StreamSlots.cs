@@ -13,7 +13,6 @@ internal sealed class StreamSlots
     private readonly Dictionary<(string What, long Job), CancellationTokenSource> _open = [];
     private readonly Lock _gate = new();
 
-    /// <summary>Registers a new stream.</summary>
     /// <returns>A token source that is cancelled when the stream must close. Release it with <see cref="Leave"/>.</returns>
     /// <exception cref="RpcException">Too many streams are open.</exception>
     public CancellationTokenSource Enter(string purpose, long job, CancellationToken cancel)

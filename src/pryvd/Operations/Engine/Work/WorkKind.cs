@@ -5,12 +5,12 @@ namespace Pryvd.Operations.Work;
 /// <summary>
 /// A type of task that jobs can assign to a node. Each operation defines its own task types (<see cref="NodeOperations"/>).
 /// </summary>
-/// <param name="Action">The matching value of <see cref="JobWork.Action"/>.</param>
+/// <param name="Action">The kind of task that this handler performs; see <see cref="JobWork.Action"/>.</param>
 /// <param name="Do">Performs the task and returns the result for the job. Called again if the daemon restarts before the task
 /// finishes. Any exception is reported to the job as a failure.</param>
 internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationToken, Task<string>> Do)
 {
-    /// <summary>Cleanup that runs once the task's result has been recorded on disk.</summary>
+    /// <summary>Cleanup to run after the task's result has been written to disk.</summary>
     public Func<CancellationToken, Task> After { get; init; } = _ => Task.CompletedTask;
 }
 
@@ -22,6 +22,6 @@ internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationTok
 /// token.</param>
 internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool IsAfterBoot, CancellationToken Shutdown)
 {
-    /// <summary>Set by the task, and reported with its result as <see cref="WorkResult.Code"/>.</summary>
+    /// <summary>A machine-readable result that the task can set. It is reported as <see cref="WorkResult.Code"/>.</summary>
     public string ResultCode { get; set; } = "";
 }

@@ -18,9 +18,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private static readonly TimeSpan BusyPollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// If more time than this passes between two cleanups, either the cluster time has jumped or this node was not running.
-    /// </summary>
+    /// <summary>A longer gap between two cleanups means that the cluster time has jumped or this node was not running.</summary>
     private static readonly TimeSpan MaxCleanupGap = TimeSpan.FromHours(1);
 
     /// <summary>How often this node writes a timestamp to its data disk to record when the disk was last in use.</summary>
@@ -41,8 +39,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
-    /// Polls for job tasks until cancelled. Tasks that have already started continue after cancellation. The loop must not await
-    /// slow operations, because a job may keep an instance paused until the loop starts the job's next task.
+    /// Polls for tasks that jobs assign to this node, until cancelled. Tasks that have started keep running after cancellation.
+    /// The loop must not await anything slow, because an instance may stay paused until the next task starts.
     /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -173,7 +171,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
 
     /// <summary>Deletes the log output of old jobs that the cluster no longer keeps in its job history.</summary>
     /// <param name="logs">The folder with the output of everything that runs on this node.</param>
-    /// <param name="job">The oldest retained job.</param>
+    /// <param name="job">Id of the oldest job whose output is kept.</param>
     internal static void DeleteOutputBefore(string logs, long job)
     {
         foreach (var folder in JobWork.FoldersBefore(job, Directory.EnumerateDirectories(logs)).ToList())

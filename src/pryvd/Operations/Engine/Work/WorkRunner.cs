@@ -15,7 +15,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 /// <param name="memory">Records started tasks and their results.</param>
 /// <param name="bootId">An id that changes with every boot of the machine.</param>
-/// <param name="find">Returns the job from an up-to-date state, or null if the job no longer requests the task.</param>
+/// <param name="find">Reads the job from the latest cluster state. Returns null if the job no longer needs the task.</param>
 internal sealed class WorkRunner(
     IReadOnlyList<WorkKind> kinds,
     WorkJournal memory,
@@ -52,8 +52,8 @@ internal sealed class WorkRunner(
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
-                // Check the set of running tasks first and the on-disk task journal second. A finished task is written to the
-                // journal before it is removed from the set, so with this order no task is started twice.
+                // Check the running tasks first, then the finished tasks on disk. A task is written to disk before it leaves the
+                // running set, so in this order none starts twice.
                 var lifetime = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
                 _ = Task.Run(() => RunAsync(job, work, lifetime, shutdown), CancellationToken.None);
             }
@@ -124,8 +124,8 @@ internal sealed class WorkRunner(
     private WorkKind? KindOf(JobWork work) => kinds.FirstOrDefault(kind => kind.Action == work.Action);
 
     /// <summary>
-    /// Records a job task's state on disk, together with the machine's boot id from when the task first started. A failed write
-    /// is retried until it succeeds, for example after disk space is freed.
+    /// Writes a task's state to disk, with the id of the boot during which the task first started. A failed write, for example on
+    /// a full disk, is retried until it succeeds.
     /// </summary>
     private async Task PersistAsync(JobWork work, WorkState state, string detail, string code, CancellationToken shutdown)
     {

@@ -6,10 +6,10 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Detects files that changed on the source node after they were copied, and marks them so that rsync reads them again. Changes
-/// are found by comparing the source node's file lists before each copy pass. Rsync alone gets two cases wrong. It skips a
-/// replaced file that has the same size and modification time (as after 'tar x' or 'cp -p'). It also overwrites all hard links of
-/// a copied file, even if they have become separate files on the source node.
+/// Finds the files that changed on the source node since they were copied, and makes rsync read them again. It compares the
+/// source node's file list with the previous one before each copy. Rsync alone gets two cases wrong. It skips a replaced file
+/// with the same size and modification time (as after 'tar x' or 'cp -p'). It also overwrites all hard links of a file, even if
+/// they are now separate files on the source node.
 /// </summary>
 /// <param name="folder">The destination folder.</param>
 /// <param name="lists">Folder for the file lists. The lists survive a daemon restart but not a reboot, because a power failure
@@ -53,15 +53,17 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
 
     /// <summary>
-    /// Path of the manifest that describes the destination folder's contents. Snapshot-based transfers use the manifest instead
-    /// of the file lists.
+    /// Path of the manifest that describes the destination folder's contents. It is used for transfers from snapshots; transfers
+    /// with rsync use file lists instead.
     /// </summary>
     public string Manifest => $"{lists}/manifest";
 
     /// <summary>Creates the folder that stores the file lists used to detect changes.</summary>
     public void CreateFolder() => Directory.CreateDirectory(lists, OwnerOnly);
 
-    /// <summary>Fills the destination folder from the standby copy of the instance's data, if this node stores one.</summary>
+    /// <summary>
+    /// Copies the instance's standby copy into the destination folder as a starting point, if this node stores one.
+    /// </summary>
     /// <param name="requireFreeSpace">Called before any disk space is used.</param>
     /// <exception cref="WorkException">There is not enough free space, or the standby cannot be copied.</exception>
     public async Task SeedAsync(StandbyFolder standby, Func<Task> requireFreeSpace, CancellationToken cancel)
@@ -87,8 +89,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         await requireFreeSpace();
         if (standby.Complete is { } complete)
         {
-            // Copy the standby's data instead of moving it, because the standby has no second directory tree to keep. This
-            // happens if no data has changed since the first standby sync.
+            // The standby has only one copy of the data and must keep it, so copy instead of moving. This happens if nothing has
+            // changed since the first sync.
             await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
             File.Copy(
                 File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path,
@@ -99,7 +101,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     }
 
     /// <summary>Marks the changed files so that the next rsync pass copies them again.</summary>
-    /// <param name="all">Marks every file, so that all data on both nodes is compared.</param>
+    /// <param name="all">Whether to treat every file as changed, so that all data on both nodes is compared.</param>
     /// <param name="isLive">Whether files may vanish while they are listed.</param>
     /// <param name="retryTimeout">How long to retry after a lost connection.</param>
     /// <exception cref="WorkException">The changed files could not be determined.</exception>
@@ -148,7 +150,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         File.Delete(Checked);
     }
 
-    /// <summary>Verifies the copied files that are unchanged on the source node since the last listing.</summary>
+    /// <summary>Verifies the copied files whose originals have not changed since they were listed.</summary>
     /// <returns>The result of the verification, or null if the source node's pryvd version cannot compute file digests.</returns>
     public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
         await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel)

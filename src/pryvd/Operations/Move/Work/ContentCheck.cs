@@ -21,8 +21,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     /// </summary>
     public const string Stream = "home-digests";
 
-    // A script that selects the files that are not verified yet. $1 is the source node's file list, $2 the list of verified
-    // files, and $3 the first record of the digest request.
+    // A script that selects the files that are not verified yet. $1 is the source node's file list, and $2 is the list of
+    // verified files. $3 is written as the first record of the resulting request.
     private const string SelectUnchecked = """
         touch "$2"
         sort -z -C "$1" || sort -z -o "$1" "$1"
@@ -48,7 +48,7 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
 
     private string Answers => $"{checkedList}.answers";
 
-    /// <summary>Fetches the digests of all listed files that are not verified yet.</summary>
+    /// <summary>Fetches from the source node the digests of all files that have not been verified yet.</summary>
     /// <param name="list">The source node's file list, created before the files were copied.</param>
     /// <param name="isLive">Whether the files may have changed since they were listed.</param>
     /// <param name="retryTimeout">How long to retry after a lost connection.</param>

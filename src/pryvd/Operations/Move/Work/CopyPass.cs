@@ -69,8 +69,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
 
     /// <summary>
     /// Makes one attempt to transfer the files. Old rsync versions corrupt existing files in sparse mode
-    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>). With those versions, the attempt ends by running rsync without sparse mode.
-    /// If the instance is still running, rsync first runs in sparse mode to create the holes in sparse files.
+    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with them the final run is not sparse. While the instance is running, a
+    /// sparse run comes first, to create the holes.
     /// </summary>
     private async Task<RsyncResult> AttemptAsync(bool isLive, CancellationToken cancel)
     {
@@ -131,8 +131,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// Runs the rsync process. If pryvd's supervisor (the guard process) exits, rsync is killed too. The transfer can be retried
-    /// after the supervisor restarts.
+    /// Runs rsync. It is killed if the supervising guard process exits, and the transfer can be retried once that process is
+    /// back.
     /// </summary>
     private async Task<PipedProcessExit> RunAsync(BoundedCommand command, CancellationToken lifetime, CancellationToken cancel)
     {

@@ -23,7 +23,9 @@ internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
     private static readonly TimeSpan FinalRetryTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Copies the data in repeated passes while the instance is running.</summary>
-    /// <param name="verify">If true, also verifies files that a standby sync or an earlier attempt has already verified.</param>
+    /// <param name="verify">
+    /// If true, all files are verified, even those that were already verified by a standby sync or an earlier attempt.
+    /// </param>
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task CopyLiveAsync(bool verify, CancellationToken cancel)
     {
@@ -42,7 +44,8 @@ internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
             var check = await files.CheckLiveAsync(cancel);
             files.CommitList();
 
-            // If the source node's version cannot compute digests, verify by making rsync read all files again.
+            // If the source node's pryvd version is too old to compute file digests, verify the copy by making rsync read all
+            // files again.
             rereadAll = verify && check is null && number == 1;
             var isCorrupt = check is { Different: > 0 };
             if (isCorrupt && ++corruptCopies == MaxLivePasses)

@@ -18,7 +18,7 @@ internal static class CopySpaceCheck
     /// <param name="source">The node that stores the data.</param>
     /// <param name="folder">Any folder on the destination disk.</param>
     /// <param name="copies">How many copies of the data must fit.</param>
-    /// <returns>The total size of these copies.</returns>
+    /// <returns>The disk space needed for all copies, in bytes.</returns>
     /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
     public static async Task<long> RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
     {

@@ -17,18 +17,17 @@ namespace Pryvd.Operations.Work;
 internal static class FileDigests
 {
     /// <summary>
-    /// The command-line option that makes the subcommand <see cref="HotSource.Verb"/> compute file digests by running
-    /// <see cref="Serve"/>.
+    /// With this command-line option, the subcommand <see cref="HotSource.Verb"/> computes file digests (see
+    /// <see cref="Serve"/>).
     /// </summary>
     public const string Option = "--digests";
 
     /// <summary>
-    /// Request mode for files that may be changing. Digests are returned only for files that are unchanged since they were
-    /// listed.
+    /// The mode for files that may be changing. Only files that are unchanged since they were listed get a digest.
     /// </summary>
     public const string Live = "live";
 
-    /// <summary>Request mode for files that no process is writing to.</summary>
+    /// <summary>Requests a copy of files that no process is writing to.</summary>
     public const string Stopped = "stopped";
 
     private const int BlockBytes = 64 << 10;
@@ -70,9 +69,9 @@ internal static class FileDigests
                 WriteRecord(writer, $"{digest} {records.Current}");
             }
 
-            // Whether the open file is unchanged since it was listed. While the instance runs, a file on a different file system
-            // than the data folder does not count as unchanged. Such file systems are not flushed before copying, so the file's
-            // ctime may not reflect a memory-mapped write.
+            // Whether the open file is unchanged since it was listed. While the instance runs, a file on another file system than
+            // the data folder counts as changed. That file system is not flushed before copying, so ctime may miss a
+            // memory-mapped write.
             bool IsAsListed(SafeFileHandle open)
             {
                 var entry = DiskFolder.StatHandle(open);

@@ -4,7 +4,7 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>Options for one rsync invocation that copies an instance's data folder from another node to this node.</summary>
 /// <param name="Executable">Path of rsync.</param>
-/// <param name="Folder">The destination folder, which the instance does not use yet.</param>
+/// <param name="Folder">The folder that the data is copied into. The instance does not use it yet.</param>
 internal sealed record HomeCopy(string Executable, string Folder)
 {
     /// <summary>
@@ -12,7 +12,7 @@ internal sealed record HomeCopy(string Executable, string Folder)
     /// </summary>
     public const string Module = "home";
 
-    /// <summary>Name of the stream that lists the change time of each file.</summary>
+    /// <summary>Name of the stream that lists each file's change time.</summary>
     public const string Files = "home-files";
 
     /// <summary>Name of the stream that reports the size of the instance's data folder.</summary>

@@ -6,7 +6,7 @@ using Pryvd.Sessions;
 namespace Pryvd.Operations.Work;
 
 /// <summary>The remote node from which an instance's data folder is copied.</summary>
-/// <param name="open">Creates the first message to send on a new RPC stream, given the stream's name.</param>
+/// <param name="open">Given the name of an RPC stream, creates the message that opens the stream.</param>
 internal sealed class HomeSource(ClusterSession session, Node node, Func<string, StreamOpening> open) : IHomeSource
 {
     public string Name => node.Name;

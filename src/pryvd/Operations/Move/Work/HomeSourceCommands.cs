@@ -31,9 +31,9 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
 
         """;
 
-    // A script that lists each file's inode, ctime and path. On in-memory file systems all files count as changed, because
-    // memory-mapped writes do not update ctime there. After listing, the script waits for the file system clock to advance, so
-    // that later changes get a newer ctime.
+    // A script that lists each file's inode, ctime and path. It then waits for the file system clock to advance, so that later
+    // changes get a newer ctime. On in-memory file systems, memory-mapped writes do not update ctime, so all files count as
+    // changed.
     private const string ListFiles = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -45,9 +45,9 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         exit $code
         """;
 
-    // A script that lists all files and folders. It omits the file that identifies the data folder (its marker file), because
-    // every scan touches that file to read the file system clock. If the instance is paused, the script keeps running until the
-    // caller closes the stream, which resumes the instance.
+    // A script that lists all files and folders. It skips pryvd's own metadata file, which every scan touches to read the file
+    // system clock. If the instance is paused, the script keeps running until the caller closes the stream. Closing the stream
+    // resumes the instance.
     private const string ListEntries = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -58,13 +58,13 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         for wait in $(seq 300); do [ "$(now)" = "$listed" ] || break; sleep 0.01; done
         """;
 
-    /// <summary>Name of the stream that lists the change time of each file and folder.</summary>
+    /// <summary>Name of the RPC stream that lists the change time (ctime) of each file and folder.</summary>
     public const string Entries = "standby-entries";
 
-    /// <summary>Like <see cref="Entries"/>, but the instance is paused for as long as the stream is open.</summary>
+    /// <summary>Like <see cref="Entries"/>, but keeps the instance paused while the stream is open.</summary>
     public const string PausedEntries = "standby-held";
 
-    /// <summary>The prefix of the last record in a file list. The exit code of the listing follows the prefix.</summary>
+    /// <summary>A file list ends with a record that consists of this prefix and the exit code of the listing command.</summary>
     public const string EndOfEntries = "end";
 
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
@@ -73,8 +73,8 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     private static readonly Lock _configLock = new();
 
     /// <summary>
-    /// The file that is touched to read the file system's current timestamp. The file must be on the same disk as the data and
-    /// must not be modified by other code.
+    /// A file that is touched to read the file system's clock. It must be on the same disk as the data, and no other code may
+    /// modify it.
     /// </summary>
     public string ClockFile { get; init; } = $"{Folder}/{HomeMarker.FileName}";
 
@@ -88,7 +88,7 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     /// </summary>
     public BoundedCommand Files() => CommandOf("/bin/sh", "-c", ListFiles);
 
-    /// <summary>Like <see cref="Files"/>, but lists every kind of entry, sorted.</summary>
+    /// <summary>Like <see cref="Files"/>, but also lists folders, links and all other file types, in sorted order.</summary>
     /// <param name="isPaused">Whether the instance is paused. The command then runs until its input is closed.</param>
     public BoundedCommand AllEntries(bool isPaused) => CommandOf("/bin/sh", "-c", ListEntries, "sh", isPaused ? "held" : "");
 

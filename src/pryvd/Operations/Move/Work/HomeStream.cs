@@ -20,7 +20,7 @@ internal static class HomeStream
         WhenStoppedAsync(request, home => SendSnapshot(request, home.Folder), cancel)
     );
 
-    /// <summary>The stream that transfers file contents with rsync. Used when the target node runs release 0.4.</summary>
+    /// <summary>The stream that transfers file contents with rsync. Used if the receiving node runs pryvd 0.4.</summary>
     public static readonly StreamKind Kind = new(HomeCopy.Module, (request, cancel) =>
         WhenStoppedAsync(
             request,
@@ -59,8 +59,8 @@ internal static class HomeStream
     }
 
     /// <summary>
-    /// Builds the command that sends the data. If the request is for the last copy pass, first waits until the instance has
-    /// stopped. The wait is needed because the target node sends that request early to save time.
+    /// Builds the command that sends the data. For the last copy pass, first waits until the instance has stopped, because the
+    /// target node requests that pass early to save time.
     /// </summary>
     private static async Task<BoundedCommand> WhenStoppedAsync(
         StreamRequest request,

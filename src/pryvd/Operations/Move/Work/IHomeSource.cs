@@ -10,7 +10,7 @@ internal interface IHomeSource
 
     /// <summary>Connects two local streams to a process on the source node until that process exits.</summary>
     /// <param name="streamName">The stream name, as defined in <see cref="HomeCopy"/>.</param>
-    /// <param name="up">The process's input.</param>
+    /// <param name="up">The stream that supplies the remote process's standard input.</param>
     /// <param name="down">Receives the process's output and is closed when the process exits.</param>
     /// <param name="cancel">Stops the process.</param>
     Task<SourceResult> ConnectAsync(string streamName, Stream up, Stream down, CancellationToken cancel);

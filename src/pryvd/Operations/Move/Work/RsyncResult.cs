@@ -50,7 +50,7 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
     }
 
     /// <summary>Whether the rsync pass succeeded.</summary>
-    /// <param name="isLive">Whether files may change during the pass. If true, vanished files are not an error.</param>
+    /// <param name="isLive">Whether files may change while they are copied. If true, vanished files are not an error.</param>
     public bool IsComplete(bool isLive) => Local.ExitCode == 0 || (isLive && Local.ExitCode == Vanished);
 
     /// <summary>

@@ -4,11 +4,10 @@ using Pryvd.Agent.Drivers;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Uses snapshots to synchronize a local folder with an instance's data folder on another node: repeatedly while the instance
-/// runs, and once more after it has stopped. The methods return false if the source node runs release 0.4; use
-/// <see cref="CopyRounds"/> in that case.
+/// Syncs a local folder with an instance's data on another node, using snapshots: repeatedly while the instance runs, and once
+/// more after it stops. The methods return false if that node runs release 0.4; use <see cref="CopyRounds"/> then.
 /// </summary>
-/// <param name="manifest">Path of the manifest that describes the local folder's contents.</param>
+/// <param name="manifest">Path of the manifest file, which lists the files in the local folder.</param>
 internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string folder, string manifest, CopyProgress progress)
 {
     /// <summary>Name of the stream that sends the changes to an instance's data folder during a move.</summary>

@@ -12,8 +12,8 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies an older copy of an instance's data from any node into a temporary (staging) folder next to the instance's data folder.
-/// The source folder is not modified.
+/// Fetches older data of an instance from any node into a temporary folder next to the instance's data folder. The source folder
+/// is not modified.
 /// </summary>
 internal sealed class CopyFetch(AgentContext parts)
 {
@@ -24,9 +24,7 @@ internal sealed class CopyFetch(AgentContext parts)
     /// <summary>The RPC streams through which the source node sends an older copy of an instance's data.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = StreamsOf(StreamPrefix, Offer);
 
-    /// <summary>
-    /// Creates the definitions of the RPC streams that the source node must offer for <see cref="TransferAsync"/>.
-    /// </summary>
+    /// <summary>Defines the streams that <see cref="TransferAsync"/> reads from the source node.</summary>
     /// <param name="offer">Validates the request and returns the folder to send.</param>
     public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
         [
@@ -108,8 +106,8 @@ internal sealed class CopyFetch(AgentContext parts)
     }
 
     /// <summary>
-    /// Moves a snapshot that the clone job took on this node into the staging folder. Moving is enough because the snapshot is
-    /// not needed again.
+    /// Moves a snapshot that the clone job took on this node into the job's temporary folder. No copy is made, because the
+    /// snapshot is not needed again.
     /// </summary>
     private string TakeSnapshot(Job job, DataCopy snapshot, InstanceId instance)
     {

@@ -22,8 +22,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         var (home, restored, previous) = Folders(assignment, job);
         if (!Directory.Exists(restored))
         {
-            // The staging folder is missing. Either the swap has already happened, or the node restarted with an older disk state
-            // that lacks the fetched data.
+            // The folder with the downloaded data is missing. Either it was already swapped in, or the node restarted from an
+            // older disk state.
             var isExchanged =
                 HomeMarker.Read(home) is { } present
                 && present.IsHomeOf(assignment)
@@ -39,12 +39,11 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
             return;
         }
 
-        // Schedule the 'thaw' hook, which resumes writes, for the next start of the instance. This is needed because the backup
-        // was taken while writes were frozen.
+        // The backup was taken while writes were frozen, so the 'thaw' hook must resume them when the instance next starts.
         new PendingThaws(paths).Write(assignment.Instance);
 
-        // Write a new marker file that identifies the folder as the instance's current data. Restored data may still contain
-        // users who have since been removed and must be cleaned up; an empty folder needs no such cleanup.
+        // Write a new metadata file that marks the folder as the instance's current data. For restored data, the file also shows
+        // that removed users may still have to be deleted from it.
         (
             isEmpty
                 ? HomeMarker.Create(clusterId, assignment, now)
@@ -87,7 +86,9 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
     /// Undoes a restore by reinstating the previous data folder. The restored data is retained for a while, because users may
     /// have written to it.
     /// </summary>
-    /// <returns>The folder with the restored data, or null if the restore never replaced the data folder.</returns>
+    /// <returns>
+    /// The folder that now holds the restored data, or null if the restore had not replaced the data folder yet.
+    /// </returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? RollBack(Assignment assignment, long job, DateTimeOffset now)
     {

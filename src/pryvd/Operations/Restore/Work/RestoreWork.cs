@@ -80,7 +80,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         // Fix the file owners, because the backup may come from another node with different user and group ids.
         await Task.Run(() => OwnershipMapper.Remap(folder, assignment), cancel);
 
-        // Skip the check if the hook runs in a container, because the container cannot see the staging folder.
+        // Skip the check if the hook runs in a container, which cannot see the folder with the downloaded backup.
         var hookAssignment = PartAssignments.ForHook(assignment, HookNames.CheckRestore);
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.CheckRestore) || hookAssignment.Spec.Image is not null)
         {
@@ -117,8 +117,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                         homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
                         break;
                     default:
-                        // Record that the current data folder contains no data of users who were removed from the instance. Do
-                        // this before replacing the folder, because undoing the restore may put the same folder back in use.
+                        // Record that the current data folder has no data of removed users. Do this before replacing the folder,
+                        // because undoing the restore may put it back in use.
                         _removedUsers.TryMarkClean(assignment.Instance);
                         homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
                         return

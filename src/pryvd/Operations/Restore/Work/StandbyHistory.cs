@@ -12,8 +12,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Keeps a snapshot of the standby copy after each completed sync, if the file system lets copies share disk blocks.
-/// <see cref="CopyPolicy"/> decides when a snapshot is deleted.
+/// Keeps a snapshot of the standby copy after each sync, if the file system lets copies share disk blocks.
+/// <see cref="CopyPolicy"/> decides when to delete them.
 /// </summary>
 internal sealed class StandbyHistory(AgentContext context)
 {
@@ -34,8 +34,8 @@ internal sealed class StandbyHistory(AgentContext context)
     private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
 
     /// <summary>
-    /// Takes a snapshot of the instance's standby copy. A failure raises an alert but does not affect the standby copy. The
-    /// caller must hold the instance's lock.
+    /// Saves a snapshot of the instance's standby copy. A failure raises an alert but leaves the standby copy intact. The caller
+    /// must hold the instance's lock.
     /// </summary>
     /// <param name="hasChanged">False if the standby sync found no changed data and only updated the standby's timestamp.</param>
     public async Task RecordAsync(InstanceId instance, StandbyFolder standby, bool hasChanged, CancellationToken cancel)
@@ -76,7 +76,10 @@ internal sealed class StandbyHistory(AgentContext context)
         }
     }
 
-    /// <summary>Returns the time of the oldest snapshot, or 0 if there is none or the folder cannot be read.</summary>
+    /// <summary>
+    /// Returns the time of the oldest retained snapshot of the instance's data, or 0 if there is none or the folder cannot be
+    /// read.
+    /// </summary>
     public long OldestMs(InstanceId instance)
     {
         var paths = context.Self.Paths;

@@ -4,9 +4,7 @@ using System.Text;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>
-/// Represents an instance on another node while its processes are paused so that its files can be listed and copied.
-/// </summary>
+/// <summary>A handle for an instance on another node that is paused while its files are listed and copied.</summary>
 internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote)
 {
     private const int BufferBytes = 256 << 10;
@@ -23,7 +21,7 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
     /// Pauses the instance's processes on the source node, and returns once the list of the instance's files has been received.
     /// </summary>
     /// <param name="source">The node that stores the instance's data folder.</param>
-    /// <param name="file">The path to write the list to.</param>
+    /// <param name="file">The file to which the list of the instance's files is written.</param>
     /// <param name="cancel">Resumes the processes.</param>
     /// <exception cref="WorkException">The processes cannot be paused, or the files cannot be listed.</exception>
     public static async Task<FrozenHome> PauseAsync(IHomeSource source, string file, CancellationToken cancel)
@@ -45,7 +43,7 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
     }
 
     /// <summary>Resumes the processes.</summary>
-    /// <returns>The length of the pause in milliseconds.</returns>
+    /// <returns>How long the instance was paused, in milliseconds.</returns>
     /// <exception cref="WorkException">The processes did not stay paused for the whole time.</exception>
     public async Task<int> ResumeAsync()
     {

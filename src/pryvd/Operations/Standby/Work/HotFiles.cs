@@ -9,10 +9,10 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Synchronizes large, constantly changing files, such as database files, block by block. Rsync would keep the instance paused
-/// for too long, because it reads the whole file first on one node and then on the other. Instead, this node sends its block
-/// hashes, and the source node replies with the blocks that differ. This exchange repeats while the instance runs, and once more
-/// while it is paused. Rsync then finds the files up to date and skips them.
+/// Syncs large, constantly changing files, such as databases, block by block. Rsync would pause the instance for too long,
+/// because it reads the whole file on each node in turn. Here this node sends its block hashes, and the source replies with the
+/// blocks that differ. This repeats while the instance runs, and once more while it is paused. Rsync then skips the files as up
+/// to date.
 /// </summary>
 internal sealed class HotFiles : IAsyncDisposable
 {
@@ -26,8 +26,8 @@ internal sealed class HotFiles : IAsyncDisposable
     public const long MinFileBytes = 16 << 20;
 
     /// <summary>
-    /// Block-level synchronization is used only if the total size of the large files is at least this many times the minimum file
-    /// size. Below that, rsync is fast enough.
+    /// Block-level sync is used only if the large files add up to this many times the minimum file size. For less data, rsync is
+    /// fast enough.
     /// </summary>
     private const int MinTotalFactor = 8;
 
@@ -40,8 +40,8 @@ internal sealed class HotFiles : IAsyncDisposable
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Size of a block header, which holds the file number, offset and length. A length of zero marks a file's final record. In
-    /// that record, the offset field holds the file's size, and the modification time follows the header.
+    /// Size of a block header: file number, offset and length. Length zero ends a file; the offset is then the file's size, and
+    /// the modification time follows.
     /// </summary>
     private const int HeaderBytes = 16;
 
@@ -226,7 +226,8 @@ internal sealed class HotFiles : IAsyncDisposable
 
     /// <param name="file">The local file to update, or null if it no longer exists.</param>
     /// <param name="at">
-    /// The offset of the block. In a file's final record, which has a block length of zero, this is the file's size.
+    /// The offset of the block in the file. The last record of a file has a block length of zero, and this value is then the
+    /// file's size.
     /// </param>
     /// <param name="length">The length of the block.</param>
     private async Task ApplyRecordAsync(SafeFileHandle? file, long at, int length, CancellationToken cancel)

@@ -4,11 +4,11 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The source side of <see cref="HotFiles"/>, which runs as a process on the node that stores the data. The process receives the
-/// standby's block hashes and, on each request, sends the blocks that differ.
+/// Sends the changed blocks of large files to <see cref="HotFiles"/>. Runs as a process on the node that has the data. It
+/// receives the block hashes of the standby copy and, on each request, sends the blocks that differ.
 /// </summary>
 /// <param name="home">The folder to read. Links that lead outside the folder are not followed.</param>
-/// <param name="from">Input from the standby node.</param>
+/// <param name="from">The stream of requests from the standby node.</param>
 /// <param name="to">Output to the standby node.</param>
 internal sealed class HotSource(string home, Stream from, Stream to)
 {
@@ -123,7 +123,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
             cancel
         );
 
-        // The final record of a file holds its length and modification time.
+        // A file's last message carries its length and modification time.
         writer.Write(number);
         writer.Write(stat.Length);
         writer.Write(0);

@@ -7,8 +7,7 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Before the machine shuts down, requests a final sync of the standby copy of each stopped instance on this node, so that the
-/// copies contain the last writes.
+/// Before the machine shuts down, syncs the standby copy of each stopped instance one last time, so that it has the last writes.
 /// </summary>
 internal static class LastRounds
 {
@@ -16,26 +15,27 @@ internal static class LastRounds
     private const int MaxAttempts = 3;
 
     /// <summary>
-    /// Maximum number of concurrent standby refreshes. A node serves at most 32 streams, and each refresh uses several.
+    /// Maximum number of standby syncs that run at the same time. A node serves at most 32 streams, and each sync uses several.
     /// </summary>
     private const int MaxParallel = 4;
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long the standby node waits for the instance to be recorded as stopped in the cluster state.</summary>
+    /// <summary>How long the node with the standby copy waits for the cluster to record that the instance has stopped.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The RPC stream through which a node that is shutting down requests a final refresh from the standby node. The stream ends
-    /// when the refresh is complete.
+    /// The RPC through which a node that is shutting down asks the standby node to sync an instance's data one last time. The
+    /// stream ends when the sync is complete.
     /// </summary>
     public static readonly StreamKind Request = new(StreamName, ServeAsync) { IsForJobs = false };
 
     /// <summary>
-    /// Requests the final standby refreshes after this node's instances have stopped for a shutdown. Failures are logged.
+    /// During a shutdown, asks the standby nodes to sync one last time after this node's instances have stopped. Failures are
+    /// only logged.
     /// </summary>
     /// <param name="extendTimeout">Asks the service manager to extend the shutdown timeout.</param>
     public static async Task RunAsync(AgentContext parts, Action<TimeSpan> extendTimeout)
@@ -69,7 +69,7 @@ internal static class LastRounds
         );
     }
 
-    /// <summary>Requests a final standby refresh for one instance.</summary>
+    /// <summary>Requests a last sync of one instance's standby copy.</summary>
     /// <returns>The error message, or null on success.</returns>
     private static async Task<string?> RequestAsync(AgentContext parts, Assignment assignment, CancellationToken cancel)
     {

@@ -20,8 +20,8 @@ internal static class NamePatterns
             var name = names[1..end];
             for (var at = 1; name[at..].IndexOf((byte)'/') is >= 0 and var slash; at += slash + 1)
             {
-                // The trailing slash makes this pattern match only a folder. A file that has replaced the folder gets a separate
-                // pattern.
+                // The trailing slash makes this pattern match only a folder. If the folder was replaced by a file, that file gets
+                // its own pattern.
                 var folder = name[..(at + slash + 1)];
                 if (parents.Add(Convert.ToHexString(folder)))
                 {

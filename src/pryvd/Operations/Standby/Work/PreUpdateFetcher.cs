@@ -12,14 +12,14 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class PreUpdateFetcher(AgentContext context)
 {
-    /// <summary>Prefix added to the standard transfer stream names when a pre-update snapshot is fetched.</summary>
+    /// <summary>Prefix of the names of the RPC streams that fetch a data snapshot taken before an update.</summary>
     private const string Prefix = "kept-";
 
-    /// <summary>The stream kinds through which the standby node serves the pre-update snapshot.</summary>
+    /// <summary>The streams that send the snapshot taken before an update, from the node that stores the standby copy.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = CopyFetch.StreamsOf(Prefix, CopyOf);
 
-    /// <summary>Fetches the pre-update snapshot.</summary>
-    /// <returns>Text for the job's message that names the source node.</returns>
+    /// <summary>Fetches the snapshot of the instance's data that was taken before an update.</summary>
+    /// <returns>A message for the job that says which node the data came from.</returns>
     /// <exception cref="WorkException">The snapshot cannot be fetched.</exception>
     public Task<string> RunAsync(Job job, Assignment assignment, CancellationToken cancel)
     {

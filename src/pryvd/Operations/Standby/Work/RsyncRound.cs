@@ -7,8 +7,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Until 0.6: refreshes a standby copy when the source node runs pryvd 0.4, which cannot send snapshots. Rsync copies the data,
-/// first while the instance runs and then during a short pause. Changes are detected by each file's change time (ctime).
+/// Until 0.6: syncs a standby copy from a node that runs pryvd 0.4 and cannot send snapshots. Rsync copies the data while the
+/// instance runs, and again during a short pause. Changes are detected by ctime.
 /// </summary>
 /// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
 /// <param name="source">The node that stores the instance's data.</param>
@@ -29,7 +29,9 @@ internal sealed class RsyncRound(
     /// </summary>
     private const int MaxLivePasses = 6;
 
-    /// <summary>Maximum number of attempts to snapshot a data folder with many files without pausing the instance.</summary>
+    /// <summary>
+    /// For a data folder with many files, the number of attempts to get a consistent copy without pausing the instance.
+    /// </summary>
     private const int MaxIdleAttempts = 3;
 
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
@@ -45,14 +47,15 @@ internal sealed class RsyncRound(
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Extra time, beyond the instance's maximum pause, that the source node gets to report its result.</summary>
+    /// <summary>
+    /// The source node gets this much time to report its result, in addition to the maximum time for which the instance may be
+    /// paused.
+    /// </summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     private readonly StandbyChangeTracker _files = new(driver, folder, source);
 
-    /// <summary>
-    /// Whether to write a new directory tree for the standby and mark it complete, even if no files have changed.
-    /// </summary>
+    /// <summary>Whether to write a new standby copy even if no files have changed.</summary>
     public bool IsForced { get; init; }
 
     /// <summary>Minimum size in bytes of a file that counts as large.</summary>
@@ -65,20 +68,19 @@ internal sealed class RsyncRound(
     public required long LargeListBytes { get; init; }
 
     /// <summary>
-    /// Copies the instance's data into one of the standby's directory trees and flushes it to disk. Copies nothing if the
-    /// existing standby is up to date.
+    /// Copies the instance's data into one of the standby copy's two folders and flushes it to disk. Copies nothing if the
+    /// standby copy is up to date.
     /// </summary>
-    /// <returns>The directory tree to record as the finished standby.</returns>
+    /// <returns>The description of the finished standby copy, for the caller to record.</returns>
     /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
-    /// <exception cref="IOException">A disk operation failed. The previous standby is still complete.</exception>
+    /// <exception cref="IOException">A disk operation failed. The previous standby copy is still intact.</exception>
     public async Task<CompleteCopy> RunAsync(string tree, CancellationToken cancel)
     {
         var startedAt = clock();
         await _files.ListAsync(cancel);
         if (!IsForced && folder.Complete is { } complete && _files.MatchesTree(complete.Tree))
         {
-            // No files have changed, so nothing is copied. Only advance the standby's snapshot time to the moment at which the
-            // file listing started.
+            // No files have changed, so copy nothing. Just record that the standby was up to date when the file listing started.
             return complete with { MomentMs = startedAt, HeldMs = 0 };
         }
 
@@ -112,7 +114,7 @@ internal sealed class RsyncRound(
     /// Tries to take a snapshot without pausing the instance, for data folders with too many files to list within the pause
     /// limit. The snapshot is consistent if the file lists before and after copying are equal.
     /// </summary>
-    /// <returns>Null if the folder has few files or changed during copying.</returns>
+    /// <returns>Null if the folder has so few files that pausing is quick enough, or if it changed during the copy.</returns>
     private async Task<CompleteCopy?> TryIdleSnapshotAsync(string tree, CancellationToken cancel)
     {
         if (_files.ListBytes < LargeListBytes)

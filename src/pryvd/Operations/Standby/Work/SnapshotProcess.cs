@@ -12,9 +12,9 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The process that sends or receives a snapshot over its standard streams. It runs under pryvd's supervisor (the guard process),
-/// because the daemon's sandbox cannot create device files, setuid bits and some attributes. The process writes its result or
-/// error as the last line of standard error.
+/// The process that sends or receives a data snapshot over its standard streams. The guard process starts it, because the
+/// sandboxed daemon cannot create device files or set setuid bits and some attributes. The last line of its standard error is the
+/// result or the error.
 /// </summary>
 /// <param name="Executable">The command that starts the pryvd executable.</param>
 internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
@@ -42,9 +42,10 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         Command(SendMode, paths.Data, $"{instance}", Text((long)pauseLimit.TotalMilliseconds));
 
     /// <summary>
-    /// Returns the command that sends the data for one copy pass of an instance move. The instance is not paused.
+    /// Returns the command that sends an instance's data once while the instance is being moved to another node. The command does
+    /// not pause the instance.
     /// </summary>
-    /// <param name="isFinal">Whether the instance has stopped.</param>
+    /// <param name="isFinal">True for the last copy pass, after the instance has stopped.</param>
     /// <param name="bytesPerSecond">The rate limit, or 0 for none.</param>
     public BoundedCommand SendForMove(string home, SourceState state, bool isFinal, long bytesPerSecond) =>
         Command(MoveMode, home, state.ManifestFile, state.References, isFinal.ToString(), Text(bytesPerSecond));
@@ -54,14 +55,11 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     /// </summary>
     public BoundedCommand Receive(string folder, string manifest) => Command(ReceiveMode, folder, manifest);
 
-    /// <summary>
-    /// Returns the command that receives a snapshot into one of a standby's directory trees; see <see cref="StandbyReceiver"/>.
-    /// </summary>
+    /// <summary>Returns the command that receives a snapshot into a standby copy; see <see cref="StandbyReceiver"/>.</summary>
     public BoundedCommand ReceiveStandby(StandbyFolder folder, string tree, bool isForced) =>
         Command(StandbyMode, folder.Path, tree, isForced.ToString());
 
     /// <param name="arguments">The command-line arguments after the subcommand name.</param>
-    /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(string[] arguments)
     {
         await using var input = new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);

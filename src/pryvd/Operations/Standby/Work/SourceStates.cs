@@ -9,28 +9,29 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Locates and deletes the change-tracking state that this node saves after sending a snapshot of an instance's data folder.
+/// Locates and deletes the files in which this node remembers what it last sent of an instance's data folder. They are used to
+/// find changes.
 /// </summary>
 internal static class SourceStates
 {
     /// <summary>
-    /// Maximum age of the local copy (a Btrfs snapshot or file clones) that is kept to detect changes since the last snapshot.
-    /// The age is limited because that copy keeps overwritten data on disk.
+    /// To detect changes, the node keeps a Btrfs snapshot or file clones of the data. This limits their age, because they keep
+    /// overwritten data on disk.
     /// </summary>
     private static readonly TimeSpan MaxReferenceAge = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Returns the change-tracking state that this node uses when it sends snapshots to an instance's standby node.
+    /// Returns the state that this node uses to find changed files when it sends an instance's data to the standby node.
     /// </summary>
     public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, NameOf(instance));
 
     /// <summary>
-    /// Returns the change-tracking state for moving an instance. A move has its own state, because it runs in parallel with
-    /// standby refreshes.
+    /// Returns the state that is used to find changed files while an instance is moved. A move needs its own state, because the
+    /// standby copy is synced at the same time.
     /// </summary>
-    /// <param name="readsAll">Whether to read all files, even those that the last standby refresh found unchanged.</param>
+    /// <param name="readsAll">Whether to read all files, even those that were unchanged at the last standby sync.</param>
     public static SourceState CreateForMove(AgentPaths paths, InstanceId instance, long job, bool readsAll)
     {
         var (state, ofStandby) = (Create(paths, NameOfMove(job)), Create(paths, instance));
@@ -51,11 +52,11 @@ internal static class SourceStates
         });
 
     /// <summary>
-    /// Deletes change-tracking states that are no longer needed. Also deletes the local copies that are kept to detect changes
-    /// (Btrfs snapshots or file clones), if they are old or disk space is low.
+    /// Deletes change-tracking data that is no longer needed. The Btrfs snapshots and file clones used for change tracking are
+    /// also deleted if they are old or disk space is low.
     /// </summary>
     /// <param name="sources">The instances on this node that have a standby.</param>
-    /// <param name="jobs">The open jobs.</param>
+    /// <param name="jobs">The ids of the unfinished jobs.</param>
     public static void Prune(AgentPaths paths, IEnumerable<InstanceId> sources, IEnumerable<long> jobs)
     {
         var wanted = sources.Select(NameOf).Concat(jobs.Select(NameOfMove)).ToHashSet(StringComparer.Ordinal);

@@ -9,8 +9,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Finds the files that changed on the source node since a standby directory tree was last synchronized, by comparing sorted file
-/// lists. Each list has one null-terminated record per file or folder. If few files changed, rsync is restricted to those files.
+/// Finds the files that changed since the standby copy was last synced, by comparing sorted file lists. Each list has one
+/// null-terminated record per file or folder. If few files changed, rsync copies only those.
 /// </summary>
 internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder, IHomeSource source)
 {
@@ -24,17 +24,17 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     /// <summary>Maximum total size of the changed path names that are kept in memory, in bytes.</summary>
     private const int MaxNameBytes = 4 << 20;
 
-    // A script that lists the local files and finds those that are missing from the source node's file list. These files existed
-    // on the source node only briefly while the data was being copied.
+    // A script that finds the local files that are not in the source node's file list. Such files existed on the source node only
+    // briefly while the data was being copied.
     private const string ScanScript = """
         cd "$1"
         find . -mindepth 1 ! -path ./.pryvd-home -printf '%p\0' | sort -z >"$2/here"
         cut -z -d ' ' -f 3- "$2/before" | sort -z | comm -z -23 "$2/here" - >"$2/more"
         """;
 
-    // A script that collects the new, deleted and changed paths for rsync. It includes their hard links, because rsync links only
-    // files that it transfers together. Each collected file gets a modification time that no source file has, so that rsync does
-    // not skip it. Extra hard links are deleted, because they may now be separate files on the source node.
+    // A script that lists the new, deleted and changed paths for rsync. Their hard links are listed too, because rsync links only
+    // files that it transfers together. Each listed file gets a modification time that no source file has, so that rsync does not
+    // skip it. Extra hard links are deleted, because they may now be separate files at the source.
     private const string MarkScript = """
         cd "$1"
         if [ "$3" != all ]; then
@@ -52,28 +52,24 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(12);
 
     /// <summary>
-    /// Whether the file list from the last sync of this directory tree exists, so that changes can be found by comparing against
-    /// it.
+    /// Whether the file list of the last sync into this folder still exists. Changes are found by comparing against it.
     /// </summary>
     private bool _hasBaseline;
 
     /// <summary>
-    /// Whether an earlier standby refresh was interrupted after it had modified the directory tree. If so, one full scan is
-    /// needed.
+    /// Whether an earlier sync was interrupted after it had changed files in the standby copy. If so, one full scan is needed.
     /// </summary>
     private bool _isInterrupted;
 
-    /// <summary>Path of the most recent file list received from the source node.</summary>
+    /// <summary>Path of the latest file list from the source node.</summary>
     public string CurrentList => $"{folder.Work}/now";
 
     private string PreviousList => $"{folder.Work}/before";
 
-    /// <summary>The paths most recently marked as changed, with each byte of a path stored as one character.</summary>
+    /// <summary>The paths most recently marked as changed. Each character of a string represents one byte of the path.</summary>
     public IReadOnlySet<string> Marked { get; private set; } = new HashSet<string>();
 
-    /// <summary>
-    /// The paths that have changed since the previous standby refresh. Files from the initial transfer are not included.
-    /// </summary>
+    /// <summary>The paths that changed since the previous standby sync, except for files from the initial transfer.</summary>
     public HashSet<string> Changing { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
@@ -83,7 +79,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     public string? IncludeFile { get; private set; }
 
     /// <summary>Fetches the list of the instance's files from the source node.</summary>
-    /// <exception cref="WorkException">The list cannot be fetched.</exception>
+    /// <exception cref="WorkException">The source node's file list cannot be fetched.</exception>
     public async Task ListAsync(CancellationToken cancel)
     {
         var end = await source.ConnectAsync(HomeSourceCommands.Entries, Stream.Null, File.Create(CurrentList), cancel);
@@ -100,20 +96,20 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         FrozenHome.RemoveTrailer(CurrentList, source.Name, isLive: true);
     }
 
-    /// <summary>Size in bytes of the source node's file list that was saved after the last rsync run.</summary>
+    /// <summary>Size in bytes of the list of source files that was saved after the last rsync run.</summary>
     public long ListBytes => new FileInfo(PreviousList).Length;
 
-    /// <summary>Whether the source node's latest file list equals the list that was saved after the last rsync run.</summary>
+    /// <summary>Whether the list of source files is unchanged since the last rsync run.</summary>
     public bool IsUnchangedSinceCopy() => AreSame(CurrentList, PreviousList);
 
     /// <summary>
-    /// Whether the source node's latest file list equals the list stored for the given directory tree of the standby copy.
+    /// Whether the current list of source files equals the list that was saved with the given snapshot directory.
     /// </summary>
     public bool MatchesTree(string tree) => File.Exists(folder.FilesOf(tree)) && AreSame(CurrentList, folder.FilesOf(tree));
 
     /// <summary>
-    /// Prepares a directory tree for a standby refresh. A new tree is cloned from the last complete tree, using reflinks if the
-    /// file system supports them.
+    /// Prepares the folder into which the standby copy is synced. A new folder starts as a clone of the last complete copy, using
+    /// reflinks if possible.
     /// </summary>
     public async Task PrepareAsync(string tree, CancellationToken cancel)
     {
@@ -152,8 +148,8 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         IncludeFile = _hasBaseline && !_isInterrupted && names.AsSpan().Count((byte)0) <= MaxNames ? $"{folder.Work}/only" : null;
         if (IncludeFile is not null)
         {
-            // Always copy the file that identifies which instance owns the data folder (its marker file). It must be added here
-            // because the file lists omit it.
+            // Always copy the data folder's metadata file, which names the instance that owns the folder. The lists of changed
+            // files never include it.
             await File.WriteAllBytesAsync(IncludeFile, NamePatterns.Build([.. names, .. Marker]), cancel);
         }
 
@@ -180,18 +176,16 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     }
 
     /// <summary>
-    /// Returns the path of the file in which <see cref="ContentCheck"/> lists the verified files of a standby directory tree.
+    /// Returns the path of the file that lists which files of a standby copy <see cref="ContentCheck"/> has already verified.
     /// </summary>
     public static string CheckedList(StandbyFolder standby, string tree) => $"{standby.Work}/{tree}.checked";
 
     /// <summary>
-    /// Verifies the copied files that are unchanged on the source node since the last listing. If the source node is unreachable,
-    /// the copy is accepted without verification, because it may contain the last writes of a failed machine. A later standby
-    /// refresh verifies the copy.
+    /// Compares the copied files with the originals, skipping originals that have changed since they were listed. If the source
+    /// node is unreachable, the copy is accepted unchecked, because it may hold the last writes of a failed machine. The next
+    /// sync then checks it.
     /// </summary>
-    /// <exception cref="WorkException">
-    /// The copied files differ from the source. The next standby refresh repairs them.
-    /// </exception>
+    /// <exception cref="WorkException">The copied files differ from the originals. The next sync repairs them.</exception>
     public async Task CheckAsync(string tree, CancellationToken cancel)
     {
         var check = new ContentCheck(
@@ -215,7 +209,7 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         (await check.CompareAsync(cancel)).RequireEqual(source.Name);
     }
 
-    /// <summary>Records that the standby's directory tree is complete and flushed to disk.</summary>
+    /// <summary>Records that a folder of the standby copy has been written completely and flushed to disk.</summary>
     public void Finish(string tree)
     {
         DurableFile.Flush(CurrentList);

@@ -7,7 +7,7 @@ using Pryvd.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>The result of receiving a snapshot.</summary>
-/// <param name="IsNew">False if the existing standby already equals the snapshot, so nothing was written.</param>
+/// <param name="IsNew">False if the standby copy was already up to date, so nothing was written.</param>
 internal readonly record struct ReceivedSnapshot(bool IsNew, SnapshotTiming Timing)
 {
     public string Format() => string.Create(CultureInfo.InvariantCulture, $"{IsNew} {Timing.AfterMs} {Timing.PausedMs}");
@@ -22,18 +22,18 @@ internal readonly record struct ReceivedSnapshot(bool IsNew, SnapshotTiming Timi
 }
 
 /// <summary>
-/// Receives a snapshot into one of the directory trees of a standby copy. The target tree is first updated locally from the most
-/// recently completed tree, so that each change crosses the network only once. The completed tree is never modified.
+/// Receives a snapshot into a standby copy. The standby has several folders, and the last completed one is never modified. The
+/// target folder is first updated locally from that one, so that each change crosses the network only once.
 /// </summary>
-/// <param name="tree">The directory tree to write.</param>
-/// <param name="isForced">Whether to write the directory tree even if nothing has changed.</param>
+/// <param name="tree">The name of the folder to write the copy to.</param>
+/// <param name="isForced">Whether to write a new standby copy even if nothing has changed.</param>
 internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool isForced)
 {
     private TreeReplica? _target;
 
     /// <summary>
-    /// Path of a flag file that exists while a refresh is unfinished. It shows that this directory tree contains changes that are
-    /// newer than the last completed standby copy.
+    /// Path of a flag file that exists while a sync into this directory is unfinished. The directory then contains changes that
+    /// are newer than the last complete copy.
     /// </summary>
     private string AheadFlag => $"{folder.Work}/{tree}.ahead";
 
@@ -89,17 +89,16 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
 
     private TreeReplica Open(string name) => new(folder.TreeOf(name), ManifestOf(name), ProcessTable.BootId);
 
-    /// <summary>Opens the directory tree that receives the snapshot.</summary>
+    /// <summary>Opens the folder into which the snapshot is received.</summary>
     /// <param name="complete">
-    /// The last completed directory tree, from which the initial content is copied. If null, the target's content is left
-    /// unchanged.
+    /// The last complete snapshot, which is copied into the target directory as a starting point. If null, the target directory
+    /// is left as it is.
     /// </param>
     private TreeReplica OpenTarget(TreeReplica? complete)
     {
         MountTable.RequireNoMount(folder.TreeOf(tree));
 
-        // Invalidate the file lists of this directory tree, because it is about to change. Otherwise a later rsync-based refresh
-        // would rely on outdated lists.
+        // This folder is about to change, so invalidate its file lists. Otherwise a later sync with rsync would rely on them.
         _ = folder.Open(tree);
         File.Delete(StandbyChangeTracker.CheckedList(folder, tree));
         DurableFile.Delete(folder.FilesOf(tree));
@@ -120,16 +119,15 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     }
 
     /// <summary>
-    /// Creates the new directory tree as a copy-on-write clone of the last completed directory tree, if the file system can do
-    /// that cheaply.
+    /// Starts the new copy of the data as a copy-on-write clone of the previous copy, if the file system can do that cheaply.
     /// </summary>
     private void ShareBlocks(string complete)
     {
         var path = folder.TreeOf(tree);
         if (FileSystem.KindOf(complete) == FileSystemKind.Btrfs)
         {
-            // If the last completed directory tree is not a Btrfs subvolume yet, the new tree is created as a subvolume and the
-            // files are copied into it.
+            // Only a Btrfs subvolume can be snapshotted. If the previous copy is a plain folder, create a new subvolume and copy
+            // the files into it.
             File.Delete(ManifestOf(tree));
             CopyStore.Delete(path);
             var manifest = ManifestOf(Path.GetFileName(complete));
@@ -149,8 +147,8 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     {
         DurableFile.FlushAll(folder.TreeOf(tree));
 
-        // Write an empty file list to mark the directory tree as intact. A later rsync-based refresh finds no entries in the
-        // list, so it compares all files.
+        // The existence of the file list marks this folder as intact. The list is left empty, so that a later sync with rsync
+        // compares all files.
         File.WriteAllBytes(folder.FilesOf(tree), []);
         File.Delete(folder.TouchedOf(tree));
         File.Delete(AheadFlag);

@@ -4,7 +4,9 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Performs one standby refresh: receives a snapshot of the instance's data and records it as the standby.</summary>
+/// <summary>
+/// Syncs a standby copy once: receives a snapshot of the instance's data and records it as the current standby copy.
+/// </summary>
 /// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
 /// <param name="source">The node that stores the instance's data.</param>
 /// <param name="clock">Returns the cluster time in milliseconds.</param>
@@ -20,14 +22,12 @@ internal sealed class StandbyRound(
 {
     public Action<string> ReportWarning { get; init; } = _ => { };
 
-    /// <summary>
-    /// Whether to write a new directory tree for the standby and mark it complete, even if no files have changed.
-    /// </summary>
+    /// <summary>Whether to write a new standby copy even if no files have changed.</summary>
     public bool IsForced { get; init; }
 
     /// <summary>
-    /// The record of when the instance's data was last replaced and when its standby node was chosen, read before the refresh
-    /// starts. Both values are stored with the finished standby copy, so that an outdated copy can be recognized later.
+    /// When the instance's data was last replaced, and when this node was chosen to hold its standby copy. Read before the sync
+    /// and saved with the copy, so that an outdated copy can be recognized.
     /// </summary>
     public DataHistory History { get; init; } = DataHistory.None;
 
@@ -39,10 +39,10 @@ internal sealed class StandbyRound(
     /// <inheritdoc cref="RsyncRound.LargeListBytes"/>
     public long LargeListBytes { get; init; } = 4 << 20;
 
-    /// <summary>Refreshes the standby.</summary>
-    /// <returns>The standby's complete directory tree after the refresh.</returns>
+    /// <summary>Brings the standby copy of the instance's data up to date.</summary>
+    /// <returns>The folder that now holds the complete copy.</returns>
     /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
-    /// <exception cref="IOException">A disk operation failed. The previous standby is still complete.</exception>
+    /// <exception cref="IOException">A disk operation failed. The previous standby copy is still intact.</exception>
     public async Task<CompleteCopy> RunAsync(CancellationToken cancel)
     {
         await Task.Run(folder.Create, cancel);
@@ -75,8 +75,8 @@ internal sealed class StandbyRound(
             return await rsync.RunAsync(tree, cancel);
         }
 
-        // The snapshot contains every write that was acknowledged before this refresh started, because the sending process
-        // started after that moment.
+        // The sending process started after this sync began. The snapshot therefore contains every write that was acknowledged
+        // before the sync began.
         var received = ReceivedSnapshot.Parse(result) ?? throw new WorkException($"the receiving process failed: {result}");
         var snapshotTime = Math.Min(clock(), startedAt + received.Timing.AfterMs);
         return received.IsNew || previous is null

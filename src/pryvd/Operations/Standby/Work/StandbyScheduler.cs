@@ -17,25 +17,25 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Periodically refreshes the standbys assigned to this node. Refreshes are not written to the replicated log; the leader learns
-/// each snapshot time from this node's reports.
+/// Periodically syncs the standby copies that this node stores for other nodes' instances. The syncs are not written to the Raft
+/// log; this node reports the time of each one to the leader.
 /// </summary>
 internal sealed class StandbyScheduler(AgentContext context)
 {
     /// <summary>
-    /// The key that locks a whole instance rather than a single user's data. The lock is held during a standby refresh and during
-    /// job steps that use the standby copy.
+    /// The lock key for a whole instance, as opposed to one user's data. The lock is held while the standby copy is synced or
+    /// used by a job.
     /// </summary>
     public const string LockKey = "";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The latest standby refresh of each instance, with its start timestamp.</summary>
+    /// <summary>The most recent update of each instance's standby copy, and when it started.</summary>
     private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
 
     /// <summary>
-    /// For each instance, the cluster time at which this node became its standby node. Standby data from before that time is
-    /// ignored as stale. There is no entry if this node was already the standby node when the refresh loop started.
+    /// For each instance, the cluster time at which this node was chosen to store its standby copy. Older copies are ignored as
+    /// stale. There is no entry if the node was chosen before this loop started.
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
 
@@ -56,9 +56,8 @@ internal sealed class StandbyScheduler(AgentContext context)
             var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
             foreach (var assignment in standbys)
             {
-                // Until 0.6: remember when this node became the standby node, so that older standby data can be recognized as
-                // stale. From version 5 of the Raft command set on, the StandbyTerm value stored with the standby copy serves
-                // this purpose.
+                // Until 0.6: remember when this node was chosen to store the standby copy, so that a copy from before that time
+                // is recognized as stale. Clusters at version 5 or later use the copy's StandbyTerm instead.
                 if (
                     previous?.Contains(assignment.Instance) == false
                     && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth }
@@ -69,8 +68,8 @@ internal sealed class StandbyScheduler(AgentContext context)
                 }
                 else if (previous?.Contains(assignment.Instance) != true)
                 {
-                    // Report any standby data that already exists on this node. It may date from before a daemon restart, or from
-                    // before the instance was temporarily removed.
+                    // Report any standby copy that already exists on this node. It may date from before a daemon restart, or from
+                    // before the instance was removed and added again.
                     Report(assignment.Instance, "");
                 }
             }
@@ -92,8 +91,8 @@ internal sealed class StandbyScheduler(AgentContext context)
     }
 
     /// <summary>
-    /// Reports the standby folder of an instance that now runs on this node. The folder may still contain a pre-update snapshot
-    /// from before the instance moved.
+    /// Reports the standby folder that remains on this node after its instance moved here. The folder may still contain the
+    /// snapshot from before an update.
     /// </summary>
     private void ReportLocalStandby(InstanceId instance)
     {
@@ -156,8 +155,10 @@ internal sealed class StandbyScheduler(AgentContext context)
             : null;
     }
 
-    /// <summary>Starts a standby refresh in the background.</summary>
-    /// <param name="lastRound">The request from a node that is shutting down, or null for a scheduled refresh.</param>
+    /// <summary>Starts updating the standby copy of an instance's data in the background.</summary>
+    /// <param name="lastRound">
+    /// Set if the instance's node is shutting down and has asked for a last sync. Null for a scheduled sync.
+    /// </param>
     private void Start(Assignment assignment, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
     {
         var failures = LatestEnd(assignment.Instance).Failures;
@@ -179,10 +180,13 @@ internal sealed class StandbyScheduler(AgentContext context)
     }
 
     /// <summary>
-    /// Refreshes one standby and reports the result. Each distinct error is logged once, and the next refresh retries.
+    /// Updates the standby copy of one instance and reports the result. Each distinct error is logged only once. A failed update
+    /// is retried at the next interval.
     /// </summary>
-    /// <param name="isLast">Whether this is the final refresh before the instance's node shuts down. If true, the node's state
-    /// and open jobs do not block the refresh.</param>
+    /// <param name="isLast">
+    /// Whether this is the last update of the standby copy before the instance's node shuts down. If true, the update runs
+    /// regardless of the node's state and of running jobs.
+    /// </param>
     /// <returns>The error message, or an empty string on success.</returns>
     private async Task<string> TryRoundAsync(InstanceId instance, bool isLast, CancellationToken cancel)
     {
@@ -232,7 +236,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         var complete =
             folder.Complete is { } recorded && recorded.MomentMs >= _since.GetValueOrDefault(instance) ? recorded : null;
 
-        // After a failover to this node, the standby folder contains only the pre-update snapshot.
+        // After a failover to this node, the standby copy is gone. Only the snapshot taken before the last update is left.
         var preUpdate = folder.Complete is null ? folder.Kept : complete?.Kept;
         context.Standbys.Put(
             instance,
@@ -270,8 +274,8 @@ internal sealed class StandbyScheduler(AgentContext context)
             folder.ReleasePreUpdateCopy();
         }
 
-        // Never set the snapshot time to before the instance stopped, even if this node's clock is slightly behind. A refresh
-        // that starts after the instance has stopped contains all of its writes.
+        // A copy that starts after the instance has stopped contains all of its writes. Its timestamp must therefore not be
+        // earlier than the stop, even if this node's clock is slightly behind.
         var stoppedAtMs = StandbySchedule.StoppedAtMs(state, assignment);
         long NowMs() => Math.Max(context.Session.Time.NowMs, stoppedAtMs ?? 0);
         var source = new HomeSource(context.Session, home, what => new StreamOpening
@@ -315,14 +319,13 @@ internal sealed class StandbyScheduler(AgentContext context)
         {
             folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesPreUpdateCopy(state, assignment));
 
-            // The standby copy and the pre-update snapshot now share one directory tree. Request another refresh, so that the
-            // standby copy gets its own tree. Otherwise a failover would run the instance on the shared tree and overwrite the
-            // snapshot.
+            // The standby copy and the snapshot for rollbacks now share one folder. Request another sync to give the standby copy
+            // its own folder. Otherwise a failover would run the instance in the shared folder and overwrite the snapshot.
             context.Standbys.RequestRounds(assignment.Instance, rounds: 1);
         }
     }
 
-    /// <summary>The result of a standby refresh.</summary>
+    /// <summary>The result of updating a standby copy.</summary>
     /// <param name="Failures">The number of consecutive failed refreshes.</param>
     private readonly record struct RoundEnd(long Timestamp, int Failures);
 }

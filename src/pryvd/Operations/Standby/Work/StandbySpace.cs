@@ -4,23 +4,23 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Handles a full disk during a standby refresh: deletes the unfinished directory tree, and blocks further refreshes until there
-/// is enough space.
+/// Handles a disk that fills up while a standby copy is synced. Deletes the unfinished copy and pauses syncing until there is
+/// enough space.
 /// </summary>
 internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
 {
     /// <summary>
-    /// After this interval, a standby refresh is retried without checking free space first. A file system that shares blocks
-    /// between copies may need less space than estimated.
+    /// After this long, a standby sync is retried even if free space seems too low. A file system that shares blocks between
+    /// copies may need less space than estimated.
     /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromHours(1);
 
-    /// <summary>Path of a flag file that exists if the last standby refresh failed because the disk was full.</summary>
+    /// <summary>A flag file that exists if the last sync of the standby copy failed because the disk was full.</summary>
     private string FullFlag => $"{folder.Work}/disk-full";
 
     /// <summary>
-    /// Runs the part of a standby refresh that writes to disk. If the disk fills up, the given directory tree is deleted. That
-    /// tree must therefore not hold the completed standby copy or the pre-update snapshot.
+    /// Runs the step of a standby sync that writes to disk. If the disk fills up, the given folder is deleted. It must therefore
+    /// not hold the completed standby copy or the snapshot from before an update.
     /// </summary>
     /// <exception cref="WorkException">The refresh failed, or there is still not enough free space.</exception>
     public async Task<CompleteCopy> RunAsync(string tree, Func<Task<CompleteCopy>> round, CancellationToken cancel)
@@ -38,7 +38,8 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         }
         catch (Exception failure) when (failure is WorkException or IOException && tree == folder.Next)
         {
-            // If the directory tree is missing after it was opened, cloning the previous tree failed because the disk was full.
+            // If the target folder is missing although the sync had begun, the disk was too full to clone the previous copy into
+            // it.
             if (
                 new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
                 || (File.Exists(folder.TouchedOf(tree)) && !Directory.Exists(folder.TreeOf(tree)))
@@ -52,8 +53,8 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
     }
 
     /// <summary>
-    /// Deletes an unfinished directory tree. Its file list is deleted first, so that the next refresh does not trust a partly
-    /// deleted tree.
+    /// Deletes an unfinished folder of the standby copy. The list of its files is deleted first, so that the next sync does not
+    /// trust a partly deleted folder.
     /// </summary>
     private void Discard(string tree)
     {

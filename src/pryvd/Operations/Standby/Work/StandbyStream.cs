@@ -18,7 +18,7 @@ internal static class StandbyStream
     /// </summary>
     private const long LastUsedIntervalMs = 500;
 
-    /// <summary>Prefix added to the standard transfer stream names for standby refreshes.</summary>
+    /// <summary>Prefix for the names of the streams that sync a standby copy.</summary>
     public const string Prefix = "standby-";
 
     /// <summary>
@@ -52,7 +52,7 @@ internal static class StandbyStream
         var pauseLimit = StandbySchedule.MaxHold(request.State, isRunning: true);
         return SnapshotProcess.Own.Send(request.Context.Self.Paths, instance, pauseLimit) with { Release = ConfirmAsync };
 
-        // Checks after the transfer that the instance has not left this node or lost its data while the snapshot was being sent.
+        // Called after the transfer. Checks that the instance has not left this node or lost its data in the meantime.
         Task<(int ExitCode, string LastWords)> ConfirmAsync()
         {
             _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
@@ -79,8 +79,8 @@ internal static class StandbyStream
     }
 
     /// <summary>
-    /// Records on the data disk when the disk was last in use, before a standby refresh completes. If a standby copy is later
-    /// found to be newer than this timestamp, the disk must have been reverted to older data.
+    /// Writes a "last used" timestamp to the data disk before a standby sync completes. If a standby copy is later newer than
+    /// this timestamp, the disk must have been reverted to older data.
     /// </summary>
     private static void RecordUse(StreamRequest request, long sinceOpeningMs = 0) =>
         request.Context.Session.Context.RecordHomesInUse(
@@ -121,8 +121,8 @@ internal static class StandbyStream
 
         var home = self.Paths.Home(instance);
 
-        // Refuse the request if this node has lost the instance's data. The refresh could otherwise overwrite the standby copy,
-        // which may be the only copy of the latest writes.
+        // Refuse if this node has lost the instance's data. Syncing would overwrite the standby copy, which may be the only copy
+        // of the latest writes.
         return HomeFolders.FindDataError(assignment, home) is { } lost
             ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : (instance, new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf"));

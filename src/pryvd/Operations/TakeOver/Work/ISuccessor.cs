@@ -15,8 +15,7 @@ internal interface ISuccessor
     Task ApplyAsync();
 
     /// <summary>
-    /// Starts the component immediately. The caller must first clear the flag in the instance's data folder that prevents the
-    /// instance from starting.
+    /// Starts the component immediately. The caller must first remove the start block from the instance's data folder.
     /// </summary>
     Task StartAsync();
 
@@ -24,7 +23,7 @@ internal interface ISuccessor
 
     /// <summary>
     /// Deletes the component if it exists, and waits until none of its processes is running or can start. The caller must first
-    /// set the flag in the instance's data folder that prevents the instance from starting.
+    /// mark the instance's data folder so that the instance cannot start.
     /// </summary>
     /// <returns>False if no daemon is running on this node. The component then remains in the cluster.</returns>
     Task<bool> RemoveAsync();

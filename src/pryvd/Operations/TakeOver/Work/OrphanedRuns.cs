@@ -6,10 +6,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Stops an instance's processes that are still running under pryvd's supervisor (the guard process) after the daemon has died. A
-/// flag in the instance's data folder prevents a restarted daemon from starting them again.
+/// Stops an instance's processes that are still running after the daemon has died. A flag in the instance's data folder keeps a
+/// restarted daemon from starting them again.
 /// </summary>
-/// <param name="data">The node's data folder.</param>
+/// <param name="data">This node's data directory.</param>
 internal sealed class OrphanedRuns(string data, InstanceId instance)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

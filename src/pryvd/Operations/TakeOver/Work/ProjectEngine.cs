@@ -234,8 +234,8 @@ internal sealed class ProjectEngine(Engine engine)
             : null;
 
     /// <summary>
-    /// Resolves a volume to its folder on the host. A volume that the engine mounts only while a container uses it is marked with
-    /// an error, because its folder is empty once the containers stop.
+    /// Resolves a volume to its folder on the host. Some volumes are mounted only while a container uses them. These are marked
+    /// with an error, because their folder is empty once the containers stop.
     /// </summary>
     private ProjectMount ResolveVolume(ProjectMount mount)
     {

@@ -3,9 +3,9 @@ using System.Text.Json;
 namespace Pryvd.Operations.Work;
 
 /// <summary>A volume or bind mount of a container in a compose project.</summary>
-/// <param name="Service">The service that the container belongs to.</param>
+/// <param name="Service">The compose service that the container belongs to.</param>
 /// <param name="Volume">The volume's name in the engine, or empty for a bind mount.</param>
-/// <param name="Source">The path on the machine.</param>
+/// <param name="Source">The path on the host.</param>
 /// <param name="Target">The path in the container.</param>
 internal sealed record ProjectMount(string Service, string Volume, string Source, string Target, bool IsWritable)
 {

@@ -128,7 +128,9 @@ internal sealed partial class ProjectStarters(string root)
             : Read(path).Replace("%i", instance, StringComparison.Ordinal).Replace("%I", instance, StringComparison.Ordinal);
     }
 
-    /// <summary>Whether the text contains a command that starts the project, either directly or through a script.</summary>
+    /// <summary>
+    /// Whether the text contains a command that starts the compose project, either directly or through a script.
+    /// </summary>
     private bool Starts(string text, string project, string folder)
     {
         var lines = text.Split('\n').Where(line => !line.TrimStart().StartsWith('#')).ToList();

@@ -3,9 +3,8 @@ using Pryvd.Guard.Containers;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Migrates a compose project into the cluster, and restores the project on failure. The project's containers and the instance
-/// never run at the same time. The instance is blocked from starting while the project runs, and the project is restarted only
-/// after the instance can no longer start.
+/// Migrates a compose project into the cluster, and restores the project on failure. The project and the instance that replaces
+/// it never run at the same time: each may start only when the other cannot.
 /// </summary>
 /// <param name="copy">
 /// Copies the project's data. It is called with false while the project runs, and with true to copy the remaining changes after
@@ -28,12 +27,11 @@ internal sealed class TakeOver(
     public ProjectStarters Starters { get; init; } = new("/");
 
     /// <summary>
-    /// Returns once the instance is healthy. On any failure before that, the project is restored and the exception is rethrown.
+    /// Migrates the compose project and returns once the new instance is healthy. On failure, restores the compose project and
+    /// rethrows the exception.
     /// </summary>
-    /// <param name="journal">The on-disk progress record of the migration, which must not have started yet.</param>
-    /// <param name="clock">
-    /// Provides the timestamp for the file that identifies the instance's data folder (its marker file).
-    /// </param>
+    /// <param name="journal">The file that records the migration's progress. The migration must not have started yet.</param>
+    /// <param name="clock">Provides the timestamp for the metadata file in the instance's data folder.</param>
     public async Task RunAsync(TakeOverJournal journal, TimeProvider clock)
     {
         home.RequireFree();
@@ -53,8 +51,8 @@ internal sealed class TakeOver(
             progress("copying the remaining changes");
             await copy(true);
 
-            // Record the new stage in the journal before allowing the instance to start. The component already exists in the
-            // cluster, so the instance may start as soon as the flag in its data folder is cleared.
+            // Save the migration's progress before allowing the instance to start. The component already exists in the cluster,
+            // so the instance may start as soon as its data folder is released.
             journal = Advance(journal, TakeOverStage.Starting);
             home.Open();
             await successor.StartAsync();
@@ -147,7 +145,7 @@ internal sealed class TakeOver(
 
         if (journal.Stage == TakeOverStage.Preparing)
         {
-            // Remove the component only after the compose project has been restarted. This order is safe because the component
+            // Remove the component now that the compose project runs again. Removing it this late is safe, because the component
             // has never run.
             await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
@@ -195,8 +193,8 @@ internal sealed class TakeOver(
     }
 
     /// <summary>
-    /// Retries a rollback step until it succeeds, because the project must be restored. If this process exits first, the node's
-    /// daemon restarts the recovery.
+    /// Retries a rollback step until it succeeds, because the compose project must run again. If this process exits first, the
+    /// daemon restarts the rollback.
     /// </summary>
     private async Task RetryForeverAsync(Func<Task> step)
     {

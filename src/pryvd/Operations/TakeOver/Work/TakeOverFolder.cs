@@ -3,9 +3,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The folder that stores the journal of a take-over, which migrates a running compose project to pryvd. The take-over process
-/// holds a file lock, so only one take-over runs per node. If a journal exists but the lock is free, that process has died and
-/// the daemon starts a recovery.
+/// The folder that stores the progress journal while a running compose project is migrated to pryvd. The migrating process holds
+/// a file lock, so only one migration runs per node. A journal without a lock means that the process has died; the daemon then
+/// starts a recovery.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class TakeOverFolder(string data)
@@ -20,7 +20,7 @@ internal sealed class TakeOverFolder(string data)
 
     public string Journal => $"{data}/take-over/note";
 
-    /// <summary>The folder that stores the final journal of each compose project that was migrated into the cluster.</summary>
+    /// <summary>The folder that keeps the progress log of each completed migration of a compose project.</summary>
     private string CompletedFolder => $"{data}/take-over/taken";
 
     private string Lock => $"{data}/take-over/lock";
@@ -34,7 +34,8 @@ internal sealed class TakeOverFolder(string data)
     }
 
     /// <summary>
-    /// Whether a compose project's migration (take-over) was interrupted: its journal exists, but no process holds the lock.
+    /// Whether the migration of a compose project to pryvd was interrupted: its progress file exists, but no process holds the
+    /// lock.
     /// </summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public bool IsAbandoned()

@@ -6,16 +6,17 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The data folder of a new instance, into which a migrated compose project's data is copied. A marker file in the folder makes
-/// the planner place the instance on this node. That file also blocks the instance from starting until the data is complete.
+/// The data folder into which a compose project's data is copied when the project is migrated to pryvd. A metadata file in the
+/// folder makes the planner place the new instance on this node. It also keeps the instance from starting until the data is
+/// complete.
 /// </summary>
 /// <param name="clusterId">The cluster that the node belongs to.</param>
 internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceId instance)
 {
     public string Folder => paths.Home(instance);
 
-    /// <summary>Whether the data folder exists and its marker file blocks the instance from starting.</summary>
-    /// <exception cref="IOException">The data folder's marker file cannot be read.</exception>
+    /// <summary>Whether the data folder exists and is marked as incomplete, which keeps the instance from starting.</summary>
+    /// <exception cref="IOException">The data folder's metadata file cannot be read.</exception>
     public bool IsClosed => HomeMarker.Read(Folder) is { FilledBy: not null };
 
     /// <exception cref="IOException">The instance's data folder already contains data.</exception>
@@ -64,7 +65,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? SetAside() => CopyStore.PutAside(Folder);
 
-    /// <summary>Deletes the data folder, but only while its marker file blocks the instance from starting.</summary>
+    /// <summary>Deletes the data folder, but only if it is still marked as incomplete.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void Delete()
     {

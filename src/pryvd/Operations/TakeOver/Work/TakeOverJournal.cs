@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The progress of a take-over, which migrates a running compose project to pryvd. The journal is written to disk before each
-/// step, so that another process can restore the project after a crash.
+/// The progress of migrating a running compose project to pryvd. It is written to disk before each step, so that another process
+/// can restore the project after a crash.
 /// </summary>
 /// <param name="Project">The compose project name.</param>
 /// <param name="Component">The component that replaces the project.</param>

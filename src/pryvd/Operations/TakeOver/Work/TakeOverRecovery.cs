@@ -6,8 +6,8 @@ using Pryvd.Agent.Runner;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Finishes the take-over (migration) of a compose project after the process that performed it has died. The recovery runs in a
-/// separate process too, and can be started again after a daemon restart.
+/// Finishes the migration of a compose project after the process that ran it has died. The recovery also runs in its own process,
+/// and can be started again after a daemon restart.
 /// </summary>
 internal sealed class TakeOverRecovery(AgentContext context)
 {

@@ -7,9 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Records in each running instance's data folder which users have been removed. From this record, pryvd can tell which removed
-/// users a snapshot of the folder may still contain. This class also deletes the data of users who were removed while this node
-/// was down.
+/// Keeps a note in each running instance's data folder of which users have been removed. A snapshot of the folder then shows
+/// which removed users it may still contain. Also deletes the data of users who were removed while this node was down.
 /// </summary>
 internal sealed class RemovedUserCleanup(AgentContext context)
 {
@@ -22,8 +21,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     private readonly Dictionary<InstanceId, long> _userCounts = [];
 
     /// <summary>
-    /// The users and running instances as of the last check that found nothing to do. Further checks are skipped until the users
-    /// or instances change.
+    /// The users and running instances at the last check that found nothing to do. As long as they stay the same, no further
+    /// check is needed.
     /// </summary>
     private object? _settledState;
 
@@ -39,8 +38,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
         }
     }
 
-    /// <summary>Checks all serving instances on this node.</summary>
-    /// <returns>Whether all user removals have been recorded.</returns>
+    /// <summary>Checks every serving instance on this node for data of removed users.</summary>
+    /// <returns>Whether the cleanup is complete in all of these instances.</returns>
     private async Task<bool> CheckAllAsync(ClusterState state, CancellationToken cancel)
     {
         var isDone = true;
@@ -78,8 +77,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     }
 
     /// <summary>
-    /// Whether the instance is a primary, or a follower of a primary that is serving. A serving primary has already deleted the
-    /// data of removed users, and its followers replicate the deletion.
+    /// Whether the instance is a primary, or follows a primary that serves requests. Such a primary has already deleted the data
+    /// of removed users, and its followers copy that deletion.
     /// </summary>
     private static bool IsPrimaryOrFollowsServingPrimary(ClusterState state, Assignment assignment) =>
         assignment.Role != InstanceRole.Follower
@@ -89,7 +88,7 @@ internal sealed class RemovedUserCleanup(AgentContext context)
             && RouteTable.IsServing(state, primary, node)
         );
 
-    /// <summary>Processes the user removals for one instance.</summary>
+    /// <summary>Deletes the data of removed users from one instance.</summary>
     /// <returns>An error message, an empty string on success, or null while the work is in progress.</returns>
     private async Task<string?> TryAsync(Assignment assignment, long userCount, CancellationToken cancel)
     {

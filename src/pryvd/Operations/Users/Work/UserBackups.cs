@@ -13,9 +13,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Performs the node-local steps of per-user backups and restores. The component's hooks export a user's data to a file and
-/// import the data again; restic stores the file. Each job's files are retained until the job ends, so that a restarted daemon
-/// can resume.
+/// Backs up and restores single users on this node. The component's hooks export a user's data to a file and import it again, and
+/// restic stores the file. The files are kept until the job ends, so that a restarted daemon can resume.
 /// </summary>
 internal sealed class UserBackups(AgentContext context, BackupProcessRunner backupRunner)
 {
@@ -25,8 +24,8 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     private const string DataFile = "data";
 
     /// <summary>
-    /// Name of the file, next to the exported data, that stores the user's <see cref="User.CreatedAt"/>. This value distinguishes
-    /// different users who have had the same name.
+    /// Name of a file next to the exported data. It stores <see cref="User.CreatedAt"/>, which tells apart users who have had the
+    /// same name.
     /// </summary>
     private const string IdentityFile = "given";
 
@@ -148,8 +147,8 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         }
         catch (WorkException) when (mayHaveNoData)
         {
-            // Ignore the hook's failure. The user is unknown to the cluster and may not exist in this instance. No writes are
-            // routed to an unknown user.
+            // Ignore the hook's failure. The cluster does not know this user, so the user may have no data here and receives no
+            // writes.
         }
 
         if (File.Exists(previous) || File.Exists(noDataMarker))
@@ -271,7 +270,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
 
     private string PreviousFile(Job job, UserMove move) => FileIn(FolderOf(job.Id, "former"), move);
 
-    /// <summary>Path of a marker file that records that the instance stored no data for the user before the restore.</summary>
+    /// <summary>Path of a file whose presence means that the user had no data in the instance before the restore.</summary>
     private string NoDataMarker(Job job) => FolderOf(job.Id, "nothing");
 
     private string FolderOf(long job, string what) =>

@@ -15,7 +15,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner backupRunner)
 {
-    /// <summary>Marks the result lines for deleted items.</summary>
+    /// <summary>Prefix of the result lines that describe a deleted item.</summary>
     private const char DeletedPrefix = UserEraseJob.DeletedPrefix;
 
     /// <summary>How long to wait for a standby to be refreshed. The refresh continues after the timeout.</summary>
@@ -23,9 +23,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>
-    /// The last full result, cached so that its later pages can be returned without repeating the deletion and the scan.
-    /// </summary>
+    /// <summary>The last complete answer, cached so that further pages need not repeat the deletion and the scan.</summary>
     private Answer? _latest;
 
     public IEnumerable<WorkKind> Kinds =>
@@ -34,7 +32,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>Deletes the user's backups.</summary>
-    /// <returns>The number of deleted backups, followed by one page of the remaining backups.</returns>
+    /// <returns>The number of deleted backups, followed by one page of the list of remaining backups.</returns>
     private async Task<string> ForgetAsync(WorkRequest request, CancellationToken cancel)
     {
         if (NextPage(request) is { } page)
@@ -45,8 +43,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         var state = State;
         var settings = BackupSettings.From(state.Vars);
 
-        // An instance that is not serving has not deleted the user's data yet, so its future backups will contain the data too.
-        // No expiry date can be calculated for the backups of such an instance.
+        // An instance that is not serving has not deleted the user's data yet, so its future backups will contain that data too.
+        // It is therefore unknown when the last such backup will expire.
         var pending = InstancesOf(request)
             .Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance))
             .ToList();
@@ -69,7 +67,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     }
 
     /// <summary>
-    /// Deletes the user's temporary files, refreshes the standbys on this node, and lists the data that remains.
+    /// Deletes the user's temporary files, syncs the standby copies on this node, and lists the data that remains.
     /// </summary>
     /// <returns>
     /// One item per line. A deleted item starts with a plus sign, and a remaining item starts with its expiry time.
@@ -95,8 +93,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             CopyStore.Delete(folder);
         }
 
-        // Refresh the standbys before scanning the data folders. A refresh may move old data to another folder, and the scan must
-        // find that folder.
+        // Update the standby copies first. An update may move old data to another folder, and the scan below must find that
+        // folder.
         var instances = InstancesOf(request);
         var renewed = new List<InstanceId>();
         foreach (var instance in instances)
@@ -149,10 +147,10 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     }
 
     /// <summary>
-    /// Refreshes an instance's standby copy so that it no longer contains the user's data. A standby has two directories that are
-    /// written in turn, so two refreshes are needed. Does nothing unless the instance is serving.
+    /// Syncs an instance's standby copy so that it no longer contains the user's data. Syncs alternate between two folders, so
+    /// two are needed. Does nothing unless the instance serves requests.
     /// </summary>
-    /// <returns>Whether a standby on this node was fully refreshed.</returns>
+    /// <returns>Whether the instance has a standby copy on this node and that copy was fully updated.</returns>
     private async Task<bool> RenewStandbyAsync(InstanceId instance, CancellationToken cancel)
     {
         if (State.Running.Assignments.Find(instance)?.Standby != context.Self.Node || !IsServing(instance))

@@ -16,9 +16,7 @@ internal sealed class UserHooks(AgentContext context)
     );
 
     /// <summary>Runs a hook to completion once no other hook is running for the same user.</summary>
-    /// <param name="isWanted">
-    /// Returns whether the hook still needs to run. Called after the user's lock has been acquired.
-    /// </param>
+    /// <param name="isWanted">Returns whether the hook still needs to run. Called once the per-user lock is held.</param>
     /// <returns>The hook's output.</returns>
     /// <exception cref="WorkException">The hook failed or is no longer needed, or the instance is not on this node.</exception>
     public async Task<string> RunAsync(UserMove move, InstanceId side, string hook, Func<bool> isWanted, CancellationToken cancel)
@@ -42,7 +40,9 @@ internal sealed class UserHooks(AgentContext context)
         return outcome.Error is { } error ? throw new WorkException(error) : outcome.Output;
     }
 
-    /// <summary>Prepares a hook whose input or output is piped to the other instance of the transfer.</summary>
+    /// <summary>
+    /// Prepares a hook that exports or imports a user's data, with its output or input piped to another instance.
+    /// </summary>
     public Task<BoundedCommand> PrepareAsync(UserMove move, InstanceId side, string hook, CancellationToken cancel) =>
         _runner.PrepareAsync(LocalAssignment(side), hook, Variables(move), cancel);
 

@@ -8,15 +8,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies a user's data once from another instance to an instance on this node, by piping the remote 'export' hook into the local
+/// Runs one pass that copies a user's data from another instance to this node. The remote 'export' hook is piped into the local
 /// 'import' hook.
 /// </summary>
-/// <param name="createOpening">Creates the opening message of the stream for a hook on the source node.</param>
+/// <param name="createOpening">Creates the request that starts a given hook on the source node.</param>
 internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove move, Func<string, StreamOpening> createOpening)
 {
     private const int MaxCursorLength = UserMove.MaxCursorLength;
 
-    /// <returns>The cursor that the import hook reported.</returns>
+    /// <returns>The position up to which the user's data has been imported, as reported by the 'import' hook.</returns>
     /// <exception cref="WorkException">A hook failed.</exception>
     /// <exception cref="RpcException">The other node rejected the request or does not answer.</exception>
     public async Task<string> RunAsync(CancellationToken cancel)

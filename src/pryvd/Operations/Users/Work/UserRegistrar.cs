@@ -13,9 +13,9 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Registers in the cluster the users that instances on this node have created. Each instance lists its users through its 'users'
-/// hook. Known users are never reassigned, so one instance cannot claim another instance's users. A removed user who reappears in
-/// older data is not registered.
+/// Tells the cluster about application users that were created inside this node's instances. Each instance lists its users
+/// through its 'users' hook. Known users are never reassigned, so an instance cannot claim another instance's users. A removed
+/// user who reappears in restored data is ignored.
 /// </summary>
 internal sealed class UserRegistrar(AgentContext context)
 {

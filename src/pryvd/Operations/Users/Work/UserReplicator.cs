@@ -26,8 +26,8 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
     private readonly UserHooks _hooks = new(context);
 
     /// <summary>
-    /// For each read replica, the position up to which data was copied (the cursor) and a fingerprint of the data's source. The
-    /// cursor is discarded if the fingerprint changes.
+    /// For each read replica: how far its data was copied, and a fingerprint of the source. The position is discarded if the
+    /// fingerprint changes.
     /// </summary>
     private readonly Dictionary<string, (string Origin, string Mark)> _cursors = new(StringComparer.Ordinal);
 
@@ -58,8 +58,8 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
     private bool IsWanted(UserReplica replica) => State.UserReplicas.Find(replica.Component, replica.Key, replica.To) is not null;
 
     /// <summary>
-    /// Whether an unfinished job is moving the user, or is deleting the user's old data from this instance. While the job runs,
-    /// nothing else may access the data.
+    /// Whether a job is moving the user's data, or deleting the user's old data from this instance. Nothing else may access the
+    /// data until that job ends.
     /// </summary>
     private bool IsMoving(UserReplica replica)
     {
@@ -94,8 +94,8 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             ?.Id
             ?? 0;
 
-        // Build a fingerprint of the replica's source. If the fingerprint changes, all data is copied again. It changes when
-        // another user reuses the name, the instance restarts, or a job deletes the replica's data.
+        // Build a fingerprint of where the read replica's data comes from. If it changes, all data is copied again. It changes
+        // when another user reuses the name, the instance restarts, or a job deletes the replica's data.
         var origin =
             $"{user.CreatedAt} {user.Instance} {replica.Changed} {lastMoveJob} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
         var cursor = _cursors.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";

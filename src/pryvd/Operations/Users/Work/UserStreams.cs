@@ -41,8 +41,8 @@ internal static class UserStreams
         var hooks = new UserHooks(request.Context);
         try
         {
-            // After acquiring the user's lock, check again that the 'freeze' hook is still needed. A cancelled job has already
-            // run the 'thaw' hook, and the user's writes must not be frozen again.
+            // Check again, once the user is locked, that the 'freeze' hook should still run. If the job was cancelled, it has
+            // already resumed the user's writes, and they must not be frozen again.
             await (
                 move.IsFinalPass
                     ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsFinalPass(request), cancel)

@@ -36,7 +36,7 @@ internal sealed class UserWork(AgentContext context)
         ?? throw new WorkException($"job {job.Id} is not a user job");
 
     /// <summary>Copies the user's data to this node.</summary>
-    /// <returns>The cursor at which the next export starts.</returns>
+    /// <returns>The position at which the next export of the user's data starts.</returns>
     private async Task<string> CopyAsync(WorkRequest request, CancellationToken cancel)
     {
         var move = MoveOf(request.Job);

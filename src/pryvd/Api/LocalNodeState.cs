@@ -5,14 +5,14 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>The facts that only this node knows, and from which it derives alerts in addition to the replicated state.</summary>
-/// <param name="Status">The node's status, complete except for the alerts.</param>
-internal sealed record LocalFacts(NodeId Self, StatusReply Status, Configuration Configuration, DiskTrust Trust)
+/// <summary>Facts that only this node knows. They are used, together with the replicated state, to build alerts.</summary>
+/// <param name="Status">The node's status, without the alerts.</param>
+internal sealed record LocalNodeState(NodeId Self, StatusReply Status, Configuration Configuration, DiskTrust Trust)
 {
     /// <summary>The time since the node last knew of a leader, or null if that is unknown.</summary>
     public TimeSpan? WithoutLeader { get; init; }
 
-    /// <summary>Describes data that a removed node still stores, or is empty.</summary>
+    /// <summary>If this node was removed from the cluster, describes the data that it still stores. Otherwise empty.</summary>
     public string OrphanedHomes { get; init; } = "";
 
     public IReadOnlyList<(string Work, string Reason)> Faults { get; init; } = [];
@@ -20,7 +20,7 @@ internal sealed record LocalFacts(NodeId Self, StatusReply Status, Configuration
     /// <summary>The ids of the nodes that reject this node, with their reasons.</summary>
     public IReadOnlyList<(string Node, string Reason)> Rejections { get; init; } = [];
 
-    public static LocalFacts From(ClusterSession session, StatusReply status) =>
+    public static LocalNodeState From(ClusterSession session, StatusReply status) =>
         new(new NodeId(session.NodeId), status, session.Configuration, session.Context.Trust)
         {
             WithoutLeader = (session as MemberSession)?.Absence.Current ?? session.LeaderSilence,
