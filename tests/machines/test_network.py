@@ -354,6 +354,21 @@ home: move
 
 
 class Failovers(WithDatabases):
+    def gather_primaries(self, components):
+        """Brings the primaries together on a machine without clients, and returns that machine."""
+        for component in components:
+            self.site.healthy(component)
+        nodes = {component: self.primary(component)["node"] for component in components}
+        machine = self.site[2] if "n3" in nodes.values() else self.site[1]
+        switchovers = [self.site[0].start("pryvd", "component", "switchover", f"{component}/0", "--to", machine.name, "--timeout", "100s")
+                       for component, node in nodes.items() if node != machine.name]
+        for switchover in switchovers:
+            said = switchover.communicate()[0]
+            self.assertEqual(0, switchover.returncode, said)
+        for component in components:
+            self.site.healthy(component)
+        return machine
+
     def test_errors_end_with_the_failover_of_the_examples_and_their_replication_is_encrypted(self):
         site = self.form()
         first = site[0]
@@ -372,17 +387,14 @@ class Failovers(WithDatabases):
             self.served()
 
         self.assertEqual(0, site.capture(site[1], replicate))
-        for number in range(self.ROUNDS):
-            victim = site[1 + number % 2]
-            for component in databases:
-                site.healthy(component)
-                if self.primary(component)["node"] != victim.name:
-                    first.pryvd("component", "switchover", f"{component}/0", "--to", victim.name, "--timeout", "100s")
-                    site.healthy(component)
+        for _ in range(self.ROUNDS):
+            for machine in site.machines:
+                if not machine.is_on:
+                    site.boot(machine)
+                    site.settled()
+            victim = self.gather_primaries(databases)
             self.served()
             since = now()
             site.unplug(victim)
             for component, client in databases.items():
                 self.assert_recovered(component, client, since)
-            site.boot(victim)
-            site.settled()
