@@ -40,6 +40,7 @@ public sealed class MessageTests : ClusterTest
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", $$"""pryvd.notify.ops={"http": "{{_address}}", "kinds": ["machine"]}""")).Ok();
+        (await Nodes[0].Cli(["var", "set", .. AlertClusterTest.PatientSettings])).Ok();
 
         // Kill the leader before the first notification is sent.
         await AddBrokenSourceAsync("one");
@@ -48,7 +49,7 @@ public sealed class MessageTests : ClusterTest
 
         // Kill the leader after the notification. The next alert finds the receiver unavailable.
         await Until.Holds("it is known that one was told", async () =>
-            (await Nodes[0].CliJson("notify", "list")).Ok().Out.Contains("\"last_message\": \"", StringComparison.Ordinal)
+            (await Nodes[0].CliJson("notify", "list")).Out.Contains("\"last_message\": \"", StringComparison.Ordinal)
         );
         _status = 503;
         await KillLeaderAsync();
@@ -62,9 +63,8 @@ public sealed class MessageTests : ClusterTest
             Timeout
         );
         await KillLeaderAsync();
-        var refused = CountMessages("two");
         _status = 200;
-        await Until.Holds("the second alert is delivered", () => Task.FromResult(CountMessages("two") > refused), Timeout);
+        await Until.Holds("the second alert is delivered", () => Task.FromResult(CountMessages("two") > 0), Timeout);
         await Until.Holds(
             "status no longer reports failing notifications",
             async () =>
@@ -74,7 +74,7 @@ public sealed class MessageTests : ClusterTest
             Timeout
         );
 
-        Assert.Equal((1, refused + 1), (CountMessages("one"), CountMessages("two")));
+        Assert.Equal((1, 1), (CountMessages("one"), CountMessages("two")));
     }
 
     [Fact]
@@ -131,9 +131,21 @@ public sealed class MessageTests : ClusterTest
         {
             var call = await _web.GetContextAsync();
             using var reader = new StreamReader(call.Request.InputStream);
-            _messages.Enqueue(await reader.ReadToEndAsync());
-            call.Response.StatusCode = _status;
-            call.Response.Close();
+            try
+            {
+                var (message, status) = (await reader.ReadToEndAsync(), _status);
+                if (status == 200)
+                {
+                    _messages.Enqueue(message);
+                }
+
+                call.Response.StatusCode = status;
+                call.Response.Close();
+            }
+            catch (Exception failure) when (failure is HttpListenerException or IOException)
+            {
+                Output.WriteLine($"The sender was killed during its request: {failure.Message}");
+            }
         }
     }
 }
