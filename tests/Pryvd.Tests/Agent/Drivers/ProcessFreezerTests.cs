@@ -28,7 +28,7 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
         var frozen = await FreezeAsync(run, Short);
         await DriverLab.Until("the process resumes", () => !ProcessTable.IsStopped(run.Pid));
 
-        Assert.Contains("its limit of 200 ms", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("for the maximum of", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
         await _lab.StopAsync(request);
 
         Assert.Equal(3, (await _lab.EndOf(request)).ExitCode);
-        Assert.Contains("told to stop", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("being stopped", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
     }
 
     [Fact]
