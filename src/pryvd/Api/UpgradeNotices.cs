@@ -9,7 +9,7 @@ internal static class UpgradeNotices
 {
     private const int MaxListedNames = 10;
 
-    /// <summary>What each version of the Raft command format added. The feature names match those in the manual.</summary>
+    /// <summary>The features that each version of the Raft command format added, named as in the manual.</summary>
     private static readonly (uint Since, string News)[] News =
     [
         (

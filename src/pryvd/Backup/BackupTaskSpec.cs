@@ -37,7 +37,7 @@ public sealed partial record BackupTaskSpec
     /// <summary>Additional arguments for restic.</summary>
     public IReadOnlyList<string> Options { get; init; } = [];
 
-    /// <summary>What is backed up: an instance, a user or the cluster state.</summary>
+    /// <summary>The subject of the backup: an instance, a user or the cluster state.</summary>
     public string Subject { get; init; } = "";
 
     public IReadOnlyList<string> Tags { get; init; } = [];

@@ -163,7 +163,7 @@ public sealed record ContainerNetwork(
 /// <param name="Host">Node address to bind to, or empty for all.</param>
 public sealed record PublishedPort(int Node, int Inside, string Host, PortProtocol Protocol);
 
-/// <summary>What the process driver knows about one process of an instance.</summary>
+/// <summary>The state of one process of an instance, as the process driver reports it.</summary>
 /// <param name="Pid">The process id, or 0 if unknown.</param>
 /// <param name="End">Null while the process is running.</param>
 public sealed record DriverInstance(

@@ -26,7 +26,7 @@ public sealed record ComponentVersion
     /// <summary>Cluster time at which the version was submitted, or 0 if that was before version history was recorded.</summary>
     public required long TimeMs { get; init; }
 
-    /// <summary>Who submitted the version. The node name is empty for versions from before the history was recorded.</summary>
+    /// <summary>The author of the version. The node name is empty if the version predates the version history.</summary>
     public required Actor Actor { get; init; }
 
     public required string Cause { get; init; }

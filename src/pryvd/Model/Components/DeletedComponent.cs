@@ -35,7 +35,7 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
     }
 }
 
-/// <summary>What happens to the data and versions of a deleted component.</summary>
+/// <summary>The retention policy for the data and versions of a deleted component.</summary>
 public enum DataRetention
 {
     /// <summary>

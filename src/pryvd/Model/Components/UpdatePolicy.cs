@@ -33,7 +33,7 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
     public int Canaries => Verify is null ? Canary : Math.Max(1, Canary);
 }
 
-/// <summary>What is rolled back automatically when a new version fails.</summary>
+/// <summary>The scope of the automatic rollback after a new version fails.</summary>
 public enum RollbackScope
 {
     Nothing,

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>What a node must do with one of its copies of instance data, such as delete it.</summary>
+/// <summary>An action, such as deletion, that a node must take on one of its copies of instance data.</summary>
 /// <param name="Next">
 /// The updated record of the data copy. Used by <see cref="RetentionAction.Retire"/> and <see cref="RetentionAction.Update"/>.
 /// </param>

@@ -16,7 +16,7 @@ namespace Pryvd.Operations;
 public static class UserEraseJob
 {
     /// <summary>
-    /// What the job has deleted, one item per line. Each line has the cluster time in milliseconds and a description.
+    /// The items that the job has deleted, one per line. Each line has the cluster time in milliseconds and a description.
     /// </summary>
     public static readonly JobField<string> Deleted = JobField.Text("deleted");
 

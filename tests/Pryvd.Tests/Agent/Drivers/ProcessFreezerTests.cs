@@ -28,7 +28,7 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
         var frozen = await FreezeAsync(run, Short);
         await DriverLab.Until("the process resumes", () => !ProcessTable.IsStopped(run.Pid));
 
-        Assert.Contains("for the maximum of", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("the maximum of 200 ms", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
     }
 
     [Fact]
