@@ -35,6 +35,7 @@ internal static class LeaveFlow
     {
         await host.StopSessionAsync();
         await host.Workloads.StopAllRunsAsync();
+        await host.WaitForSessionTasksAsync();
         host.IdentityFolder.KeyStore.Drop();
         var archive = PreviousMembershipData.MoveAside(host.Folder, "left", host.Clock.GetUtcNow());
         var identityArchive = archive is null || purge ? null : Path.Combine(archive, "identity");

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
 using Pryv.Consensus.Log;
@@ -18,7 +19,10 @@ namespace Pryvd.Membership;
 /// </summary>
 public sealed class NodeHost : IAsyncDisposable
 {
+    private static readonly TimeSpan SessionTasksTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Func<IWorkloads> _workloads;
+    private readonly ConcurrentDictionary<Task, bool> _sessionTasks = new();
     private readonly AsyncLock _lock = new();
     private readonly TaskCompletionSource<Exception> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
@@ -277,6 +281,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// </summary>
     internal async Task SuperviseAsync(ClusterSession session, Task duty)
     {
+        _sessionTasks[duty] = true;
         try
         {
             await duty;
@@ -292,7 +297,17 @@ public sealed class NodeHost : IAsyncDisposable
                 _fatal.TrySetResult(failure);
             }
         }
+        finally
+        {
+            _sessionTasks.TryRemove(duty, out _);
+        }
     }
+
+    /// <summary>
+    /// Waits for the background tasks of a stopped session, which may still be writing to the data folder. The wait is limited,
+    /// because a task may be blocked in a call to another machine.
+    /// </summary>
+    internal Task WaitForSessionTasksAsync() => Task.WhenAny(Task.WhenAll(_sessionTasks.Keys), Task.Delay(SessionTasksTimeout));
 
     public async ValueTask DisposeAsync()
     {

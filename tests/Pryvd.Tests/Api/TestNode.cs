@@ -158,6 +158,7 @@ public sealed class TestNode : IAsyncDisposable
         await _local.DisposeAsync();
         await _peers!.DisposeAsync();
         await Host.DisposeAsync();
+        await Host.WaitForSessionTasksAsync();
         _socket.Dispose();
         _loggers.Dispose();
         _folder.Dispose();

@@ -24,10 +24,9 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
         Assert.Equal(1, metrics["pryvd_instance_starts_total{node=\"n1\",datacenter=\"dc1\",component=\"core\"}"]);
         Assert.Equal(1, metrics["pryvd_checks_total{node=\"n1\",datacenter=\"dc1\",component=\"core\",result=\"failed\"}"]);
         Assert.True(metrics["pryvd_disk_free_bytes{node=\"n1\",datacenter=\"dc1\"}"] > 0);
-        Assert.Equal(
-            metrics.Keys.Select(Name).ToHashSet(),
-            Read(await web.Socket.GetStringAsync("metrics")).Keys.Select(Name).ToHashSet()
-        );
+
+        // Some metrics appear only with their first sample, which may be taken between two scrapes.
+        await Within.UntilAsync(async () => (await ReadNamesAsync(web.Port)).SetEquals(await ReadNamesAsync(web.Socket)));
     }
 
     [Fact]
@@ -104,6 +103,9 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
 
     private async Task<double> ReadMetricAsync(string name) =>
         Read(await web.Port.GetStringAsync("metrics")).Single(metric => Name(metric.Key) == name).Value;
+
+    private static async Task<HashSet<string>> ReadNamesAsync(HttpClient client) =>
+        [.. Read(await client.GetStringAsync("metrics")).Keys.Select(Name)];
 
     private static string Name(string series) => series[..series.IndexOf('{', StringComparison.Ordinal)];
 

@@ -76,6 +76,7 @@ internal sealed class Machine : IAsyncDisposable
             _peers = null;
             await peers.DisposeAsync();
             await Host.DisposeAsync();
+            await Host.WaitForSessionTasksAsync();
             await _agent!.DisposeAsync();
         }
     }
