@@ -95,6 +95,8 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   # The private network lives in the kernel and in the hosts file, so it outlasts the daemon.
   if [ -d /var/lib/pryvd/network ]; then
     nft delete table inet pryvd 2>/dev/null || :
+    iptables -w -D DOCKER-USER -m conntrack --ctstate DNAT --ctorigdst "$(cat /var/lib/pryvd/network/range)" -j ACCEPT \
+      2>/dev/null || :
     ip link delete pryvd0 2>/dev/null || :
     ip link delete pryvd1 2>/dev/null || :
     sed -i '/ # pryvd$/d' /etc/hosts || :

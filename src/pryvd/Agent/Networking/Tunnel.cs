@@ -57,6 +57,13 @@ internal sealed class Tunnel(NetworkTools tools)
     /// <summary>Returns the reason why a WireGuard interface cannot be created on this machine, or null if it can.</summary>
     public async Task<string?> FindObstacleAsync(CancellationToken cancel)
     {
+        var isWireGuard = (await tools.TryAsync(["wg", "show", Ruleset.Tunnel, "listen-port"], cancel)).Error is null;
+        if (!isWireGuard && InterfaceNames().Contains(Ruleset.Tunnel))
+        {
+            return $"another program uses the interface name {Ruleset.Tunnel}; rename that interface "
+                + "(pryvd-names.service may have created it for DNS)";
+        }
+
         const string trial = "pryvd9";
         var (_, error) = await tools.TryAsync(
             ["ip", "-batch", "-"],
