@@ -14,6 +14,7 @@ namespace Pryvd.Hosting;
 internal sealed class LockFile : IDisposable
 {
     private const int ExclusiveNow = 2 | 4;
+    private const int Unlock = 8;
     private const int OwnerWritesGroupReads = 0x1a0;
     private const int MaxPidLength = 20;
 
@@ -47,7 +48,16 @@ internal sealed class LockFile : IDisposable
         return null;
     }
 
-    public void Dispose() => _file.Dispose();
+    public void Dispose()
+    {
+        // Closing the file is not enough: a child process that another thread is starting shares the lock until its exec.
+        if (_file.CanRead)
+        {
+            _ = Libc.Lock(_file.SafeFileHandle, Unlock);
+        }
+
+        _file.Dispose();
+    }
 
     // Opens the file through libc, because .NET acquires a shared lock on every file that it opens. Close-on-exec prevents child
     // processes from inheriting the lock.
