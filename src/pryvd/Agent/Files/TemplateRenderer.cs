@@ -45,14 +45,21 @@ internal static partial class TemplateRenderer
     private static readonly ConditionalWeakTable<string, IFluidTemplate> Parsed = [];
 
     /// <exception cref="ConfigurationException">Rendering failed. The message gives the line and the cause.</exception>
+    public static Task<string> RunAsync(
+        string template,
+        IReadOnlyList<(string Name, FluidValue Value)> names,
+        CancellationToken cancel
+    ) => RunAsync(template, names, _hasRendered ? Timeout : FirstRenderTimeout, cancel);
+
+    /// <exception cref="ConfigurationException">Rendering failed. The message gives the line and the cause.</exception>
     public static async Task<string> RunAsync(
         string template,
         IReadOnlyList<(string Name, FluidValue Value)> names,
+        TimeSpan timeout,
         CancellationToken cancel
     )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var timeout = _hasRendered ? Timeout : FirstRenderTimeout;
         limit.CancelAfter(timeout);
         try
         {

@@ -202,7 +202,7 @@ public sealed class ConfigurationLoaderTests : IDisposable
         var slow = new SecretCache(
             async (_, stop) =>
             {
-                await Task.Delay(TemplateRenderer.Timeout * 1.1, stop);
+                await Task.Delay(TemplateRenderer.Timeout * 2, stop);
                 return ["\"late\""];
             }
         );
