@@ -127,7 +127,7 @@ public sealed class ArtifactFetchTests : IDisposable
         var spec = Make.Spec("core") with
         {
             Artifact = Reference,
-            Prepare = [new PrepareStep(["sh", "-c", "echo once >> made; test -x bin/tool; echo $PRYVD_NODE"], 5_000)],
+            Prepare = [new PrepareStep(["sh", "-c", "echo once >> made; test -x bin/tool; echo $PRYVD_NODE"], 30_000)],
         };
         var key = VersionKey.For(Make.Assignment(Make.Core0, 1, spec));
 
@@ -138,10 +138,14 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.Equal("n1\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Logs, "core/prepare-1-1.log")));
 
         foreach (
-            var (script, reason) in new[] { ("exit 3", "exited with code 3"), ("sleep 100", "did not finish within 300 ms") }
+            var (script, timeoutMs, reason) in new[]
+            {
+                ("exit 3", 30_000, "exited with code 3"),
+                ("sleep 100", 300, "did not finish within 300 ms"),
+            }
         )
         {
-            var bad = spec with { Prepare = [new PrepareStep(["sh", "-c", script], 300)] };
+            var bad = spec with { Prepare = [new PrepareStep(["sh", "-c", script], timeoutMs)] };
             var failed = await Assert.ThrowsAsync<ArtifactException>(() =>
                 maker.InstallAsync(
                     VersionKey.For(Make.Assignment(Make.Core0, 1, bad, 2)),

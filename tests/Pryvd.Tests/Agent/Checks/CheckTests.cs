@@ -37,7 +37,11 @@ public sealed class CheckTests
 
         Assert.Null(await Probe(CheckKind.Tcp, target));
         listener.Stop();
-        Assert.Contains("nothing listens", await Probe(CheckKind.Tcp, target), StringComparison.Ordinal);
+
+        // A child process that another test is starting keeps the socket open until its exec.
+        await Within.UntilAsync(async () =>
+            await Probe(CheckKind.Tcp, target) is { } error && error.Contains("nothing listens", StringComparison.Ordinal)
+        );
         Assert.Contains(
             "no port",
             await Probes.ProbeAsync(Check(CheckKind.Tcp) with { Port = "other" }, target, CancellationToken.None),

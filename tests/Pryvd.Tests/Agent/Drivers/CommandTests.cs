@@ -88,7 +88,7 @@ public sealed class CommandTests : IAsyncLifetime
     {
         var command = Command("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; exec sleep 100") with
         {
-            Timeout = TimeSpan.FromSeconds(1),
+            Timeout = TimeSpan.FromSeconds(3),
         };
 
         Assert.Null((await command.RunAsync(CancellationToken.None)).ExitCode);

@@ -5,8 +5,9 @@ namespace Pryvd.Tests.Agent.Drivers;
 /// <summary>Additional requirements for drivers that run programs of the host instead of images.</summary>
 public abstract class DriverContract : RunContract
 {
+    // Saving takes half a second, and then waits for as long as the file 'hold' exists.
     private const string SavesOnTerm =
-        "trap 'sleep 0.5; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
+        "trap 'sleep 0.5; while [ -e hold ]; do sleep 0.02; done; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
 
     /// <summary>
     /// As with 'npm start': the server process also gets the signal, but the start script does not wait for it.
@@ -16,12 +17,15 @@ public abstract class DriverContract : RunContract
     [InlineData("setsid sh -c \"" + SavesOnTerm + "\" & wait")]
     public async Task A_stop_leaves_all_processes_their_grace_though_the_start_script_ends_first(string script)
     {
+        var hold = Path.Combine(Lab.Folder, "hold");
+        await File.WriteAllTextAsync(hold, "");
         var request = Lab.Shell(script);
         var started = await Lab.StartAsync(request);
         await Lab.Written("ready");
-        await Lab.StopAsync(request);
+        await Lab.StopAsync(request, graceMs: 20_000);
         await DriverLab.Until("the start script has ended", () => !DriverLab.IsAlive(started.Pid));
         Assert.Null((await Lab.FindAsync(request))!.End);
+        File.Delete(hold);
 
         Assert.Equal(RunEndCause.Stopped, (await Lab.EndOf(request)).Cause);
         Assert.Equal("saved", await Lab.Written("saved"));

@@ -166,6 +166,9 @@ public sealed class GuardTests : IAsyncLifetime
         await DriverLab.Until("there is another one", () =>
             DeathWatchOf(_lab.GuardPid) is var second && second > 0 && second != first
         );
+
+        // The guard answers only after it has told the new shell what to watch.
+        Assert.NotNull(await _lab.FindAsync(request));
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
 

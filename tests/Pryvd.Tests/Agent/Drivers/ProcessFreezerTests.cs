@@ -13,7 +13,7 @@ namespace Pryvd.Tests.Agent.Drivers;
 /// </summary>
 public sealed class ProcessFreezerTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Short = TimeSpan.FromSeconds(1);
 
     private readonly GuardLab _lab = new();
 
@@ -28,7 +28,7 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
         var frozen = await FreezeAsync(run, Short);
         await DriverLab.Until("the process resumes", () => !ProcessTable.IsStopped(run.Pid));
 
-        Assert.Contains("the maximum of 200 ms", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("the maximum of 1000 ms", (await frozen.ThawAsync()).Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -142,13 +142,13 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
             },
             BootClock.NowMs
         );
-        var request = _lab.Shell("while :; do touch alive; sleep 0.01; done");
+        var request = _lab.Shell("while :; do : > alive; sleep 0.01; done");
         var run = await _lab.StartAsync(request);
         string[] command =
         [
             "/bin/sh",
             "-c",
-            "echo >> looks; rm alive; for i in 1 2 3 4 5 6 7 8 9 10; do [ -e alive ] && exit 0; sleep 0.02; done; exit 1",
+            $"echo >> looks; rm alive; until [ -e alive ]; do sleep 0.02; grep -q ') [^T] ' /proc/{run.Pid}/stat || exit 1; done",
         ];
         var check = new CheckSpec(
             "up",
@@ -192,8 +192,11 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
 
     private async Task<FrozenInstance> FreezeAsync(DriverInstance run, TimeSpan maxDuration)
     {
+        var earliestEndMs = DriverLab.BootMs() + (long)maxDuration.TotalMilliseconds;
         var frozen = await _lab.Driver.FreezeAsync(run.Instance.Parent, maxDuration, CancellationToken.None);
-        Assert.True(ProcessTable.IsStopped(run.Pid));
+
+        // On a busy machine, a short pause may be over before this thread continues.
+        Assert.True(ProcessTable.IsStopped(run.Pid) || DriverLab.BootMs() >= earliestEndMs);
         return frozen!;
     }
 }

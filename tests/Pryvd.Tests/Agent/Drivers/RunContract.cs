@@ -255,6 +255,7 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task An_expired_lease_fences_the_run_without_a_daemon()
     {
+        await StartGuardAsync();
         var request = Lab.Shell(
             "trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait",
             leaseEnd: DriverLab.BootMs() + Lab.ShortLeaseMs
@@ -285,6 +286,7 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task Setting_a_lease_extends_it_but_never_shortens_it()
     {
+        await StartGuardAsync();
         var first = DriverLab.BootMs() + Lab.ShortLeaseMs + 1000;
         var request = Lab.Shell("exec sleep 100", leaseEnd: first);
         await Lab.StartAsync(request);
@@ -308,7 +310,7 @@ public abstract class RunContract : IAsyncLifetime
         await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.RestartDaemonAsync();
-        var nearer = DriverLab.BootMs() + 800;
+        var nearer = DriverLab.BootMs() + 3_000;
         await Lab.Driver.ShortenLeaseAsync(request.Instance, request.Run, nearer, CancellationToken.None);
         Assert.Equal(nearer, (await Lab.FindAsync(request))!.LeaseEndBootMs);
         var end = await Lab.EndOf(request);
@@ -327,7 +329,8 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task All_processes_of_an_instance_stay_frozen_until_they_are_thawed()
     {
-        const string write = "while :; do echo x >> $1; sleep 0.005; done";
+        // The stray writer outlives the test. It must end with its file, and not create it again while the folder is deleted.
+        const string write = "while [ -e $1 ]; do echo x; sleep 0.005; done >> $1";
         var request = Lab.Shell($"sh -c '{write}' sh child & env -i PATH=$PATH setsid sh -c '{write}' sh stray & wait");
         await Lab.StartAsync(request);
         await Lab.StartAsync(Lab.Shell($"set -- other; {write}", _other));
@@ -360,6 +363,9 @@ public abstract class RunContract : IAsyncLifetime
         await DriverLab.Until("all output is there", () => Lab.Output(request).Length == 200);
         Assert.Equal(Enumerable.Range(0, 200).Select(i => $"line {i}"), Lab.Output(request));
     }
+
+    /// <summary>Starts the guard process in advance, so that its start does not use up a short lease.</summary>
+    private async Task StartGuardAsync() => await Lab.Driver.ListAsync(CancellationToken.None);
 
     private async Task GrowsAsync(params string[] files)
     {

@@ -34,5 +34,10 @@ public sealed class TemplateRendererTests
 
     // On a busy machine, the usual timeout can expire before a template reaches its limit of steps.
     private static Task<string> Render(string template) =>
-        TemplateRenderer.RunAsync(template, [("name", StringValue.Create("pryvd"))], TimeSpan.FromMinutes(1), CancellationToken.None);
+        TemplateRenderer.RunAsync(
+            template,
+            [("name", StringValue.Create("pryvd"))],
+            TimeSpan.FromMinutes(1),
+            CancellationToken.None
+        );
 }

@@ -37,7 +37,7 @@ public sealed class TagPluginsTests : IDisposable
         Plugin("a", "echo a=1");
         Plugin("hangs", "echo hang=1; exec sleep 1000");
         Plugin("nonsense", "echo 'No Key'; echo ok=1; head -c 300000 /dev/zero");
-        var plugins = Plugins();
+        var plugins = Plugins(timeoutSeconds: 4);
         await plugins.RunAllAsync(CancellationToken.None);
         Plugin("a", "echo a=2; exit 3");
 
@@ -81,13 +81,15 @@ public sealed class TagPluginsTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    private TagPlugins Plugins() => new(_folder.In("tags"), _warnings.Add) { Timeout = TimeSpan.FromSeconds(2) };
+    private TagPlugins Plugins(int timeoutSeconds = 30) =>
+        new(_folder.In("tags"), _warnings.Add) { Timeout = TimeSpan.FromSeconds(timeoutSeconds) };
 
     private void Plugin(string name, string script)
     {
         var folder = Directory.CreateDirectory(_folder.In("tags"), (UnixFileMode)0b111_000_000).FullName;
-        var path = Path.Combine(folder, name);
-        File.WriteAllText(path, "#!/bin/sh\n" + script + "\n");
-        File.SetUnixFileMode(path, (UnixFileMode)0b111_000_000);
+
+        // Installed by another process: a file that this one has had open for writing may be busy when it is executed.
+        File.WriteAllText(_folder.In("script"), "#!/bin/sh\n" + script + "\n");
+        Data.Sh.Run($"install -m 700 {_folder.In("script")} {folder}/{name}");
     }
 }

@@ -28,12 +28,14 @@ public sealed class SaveHooksTests : IDisposable
             CreateHooks("echo busy; false").DuringAsync(null, _ => SaveAsync(), default)
         );
         Assert.Equal("hook freeze exited with code 1: busy", refused.Message);
-        var hangs = CreateHooks("true") with { MaxFreezeTime = TimeSpan.FromMilliseconds(300) };
+
+        // The limit includes the time for writing the marker file and running the freeze hook.
+        var hangs = CreateHooks("true") with { MaxFreezeTime = TimeSpan.FromSeconds(4) };
         var late = await Assert.ThrowsAsync<ResticException>(() =>
             hangs.DuringAsync(null, async stop => $"{await Task.Delay(-1, stop).ContinueWith(_ => 0, stop)}", default)
         );
         Assert.Contains(
-            "backup of core/0 was stopped because its writes were frozen for the maximum of 0.3 s",
+            "backup of core/0 was stopped because its writes were frozen for the maximum of 4 s",
             late.Message,
             StringComparison.Ordinal
         );
