@@ -93,6 +93,7 @@ public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode
             (await Node.Vars.GetVarAsync(new GetVarRequest { Key = "token", Reveal = true }, TestCalls.WithDeadline)).Var.Json
         );
         await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "far", Set = { ["operate"] = "yes" } }, TestCalls.WithDeadline);
+        await Within.UntilAsync(() => observer.Session.Store.Read().State.Nodes.FindActive("far")!.MayOperate());
         await observer.Vars.SetVarsAsync(TestCalls.Set("", "x", "1"), TestCalls.WithDeadline);
     }
 

@@ -111,15 +111,24 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     [Fact]
     public async Task Each_error_in_a_file_is_reported_with_its_position_and_nothing_is_changed()
     {
-        var before = Node.Session.Store.Read().State.Running;
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () =>
-            Apply("component: ok\ncommand: [x]\n---\ncomponent: bad\ncomand: [x]\nhome: no\n")
+        // The shared node may still be planning the components of other tests.
+        await using var node = await TestNode.InitAsync();
+        await FirstReport.WaitAsync(node.Session);
+        var components = new Components.ComponentsClient(node.Channel);
+        var file = new ComponentFile
+        {
+            Name = "test.yaml",
+            Yaml = "component: ok\ncommand: [x]\n---\ncomponent: bad\ncomand: [x]\nhome: no\n",
+        };
+        var before = node.Session.Store.Read().State.Running;
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await components.ApplyComponentsAsync(new ApplyComponentsRequest { Files = { file } }, TestCalls.WithDeadline)
         );
         Assert.Contains("test.yaml:5:1: ", rejection.Status.Detail, StringComparison.Ordinal);
         Assert.Contains("test.yaml:6:7: ", rejection.Status.Detail, StringComparison.Ordinal);
-        Assert.Same(before, Node.Session.Store.Read().State.Running);
+        Assert.Same(before, node.Session.Store.Read().State.Running);
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
-            await Components.PlanComponentsAsync(new PlanComponentsRequest(), TestCalls.WithDeadline)
+            await components.PlanComponentsAsync(new PlanComponentsRequest(), TestCalls.WithDeadline)
         );
     }
 

@@ -263,28 +263,31 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_value_is_accepted_only_up_to_the_size_limit()
     {
-        var applied = Node.Session.Store.Digest.Hex;
+        // The shared node may still be planning the components of other tests.
+        await using var node = await TestNode.InitAsync();
+        await FirstReport.WaitAsync(node.Session);
+        var applied = node.Session.Store.Digest.Hex;
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
-            await Node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text((1 << 20) + 1)), TestCalls.WithDeadline)
+            await node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text((1 << 20) + 1)), TestCalls.WithDeadline)
         );
         await TestCalls.AssertRejectedAsync(StatusCode.ResourceExhausted, async () =>
-            await Node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text(10_000_000)), TestCalls.WithDeadline)
+            await node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text(10_000_000)), TestCalls.WithDeadline)
         );
         var many = new SetVarsRequest
         {
             Vars = { Enumerable.Range(0, 5).Select(i => new VarAssignment { Key = "big" + i, Json = Text(1_000_000) }) },
         };
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
-            await Node.Vars.SetVarsAsync(many, TestCalls.WithDeadline)
+            await node.Vars.SetVarsAsync(many, TestCalls.WithDeadline)
         );
-        Assert.Equal(applied, Node.Session.Store.Digest.Hex);
+        Assert.Equal(applied, node.Session.Store.Digest.Hex);
 
-        await Node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text(1 << 20)), TestCalls.WithDeadline);
+        await node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text(1 << 20)), TestCalls.WithDeadline);
         Assert.Equal(
             1 << 20,
-            (await Node.Vars.GetVarAsync(new GetVarRequest { Key = "big" }, TestCalls.WithDeadline)).Var.Json.Length
+            (await node.Vars.GetVarAsync(new GetVarRequest { Key = "big" }, TestCalls.WithDeadline)).Var.Json.Length
         );
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Key = "big" }, TestCalls.WithDeadline);
+        await node.Vars.DeleteVarAsync(new DeleteVarRequest { Key = "big" }, TestCalls.WithDeadline);
     }
 
     [Fact]

@@ -56,6 +56,7 @@ public sealed class WatchTests
     public async Task A_position_whose_events_were_pruned_is_rejected_with_the_oldest_retained_position()
     {
         await using var node = await TestNode.InitAsync();
+        await FirstReport.WaitAsync(node.Session);
         await node.Vars.SetVarsAsync(TestCalls.Set("", "pryvd.events.max_count", "10"), TestCalls.WithDeadline);
         for (var i = 0; i < 40; i++)
         {

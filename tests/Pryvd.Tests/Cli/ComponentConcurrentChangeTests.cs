@@ -130,7 +130,7 @@ public sealed class ComponentConcurrentChangeTests : IDisposable
         string line,
         Component before,
         Component after,
-        string timeout = "5s",
+        string timeout = "20s",
         TimeProvider? clock = null
     )
     {

@@ -88,10 +88,10 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     {
         await Running("healthy", "healthy");
         _instances["core/0"].Detail = Slow;
-        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core", "--timeout", "1s");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core", "--timeout", "3s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains(
-            "error: The restart of core is halted, because after 1 s core/0 is pending on n0 (slow). 1 of 2 instances have restarted.\n",
+            "error: The restart of core is halted, because after 3 s core/0 is pending on n0 (slow). 1 of 2 instances have restarted.\n",
             run.Error.ToString(),
             StringComparison.Ordinal
         );

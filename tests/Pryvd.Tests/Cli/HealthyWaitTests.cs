@@ -201,9 +201,9 @@ public sealed class HealthyWaitTests : IDisposable
         );
 
         WatchSends(daemon, steps[0]);
-        run = await CliRun.RunAsync(daemon, "component", "stop", "web", "--timeout", "1s");
+        run = await CliRun.RunAsync(daemon, "component", "stop", "web", "--timeout", "3s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("web is being stopped, but after 1 s web/0 is to stop.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("web is being stopped, but after 3 s web/0 is to stop.", run.Error.ToString(), StringComparison.Ordinal);
         Assert.StartsWith(
             "web is being stopped; ",
             (await CliRun.RunAsync(daemon, "component", "stop", "web", "--detach")).Out.ToString(),
@@ -232,9 +232,9 @@ public sealed class HealthyWaitTests : IDisposable
         );
 
         WatchSends(daemon, steps[0]);
-        run = await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes", "--timeout", "1s");
+        run = await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes", "--timeout", "3s");
         Assert.Equal(ExitCode.Done, run.ExitCode);
-        Assert.Contains("note: after 1 s web is still being deleted: web/0", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("note: after 3 s web is still being deleted: web/0", run.Error.ToString(), StringComparison.Ordinal);
 
         WatchSends(daemon, steps[0], Web(NewInstance("web/0", "starting")));
         Assert.Empty((await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes")).Error.ToString());
@@ -317,10 +317,10 @@ public sealed class HealthyWaitTests : IDisposable
                 }
             )
         );
-        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--timeout", "1s");
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--timeout", "3s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains(
-            "after 1 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.",
+            "after 3 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );

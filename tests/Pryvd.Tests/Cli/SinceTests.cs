@@ -2,6 +2,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
+using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Cli;
 
@@ -29,7 +30,8 @@ public sealed class SinceTests
     public async Task A_watch_since_a_duration_starts_after_the_last_older_event(string line, string position)
     {
         await using var daemon = await Daemon();
-        await CliRun.RunAsync(daemon, [.. line.Split(' '), "--timeout", "1s"]);
+        using var stop = new CancellationTokenSource();
+        var running = new CliRun(daemon).ExecuteAsync(line.Split(' '), stop.Token);
         var positions = daemon.Requests.Select(request =>
             request switch
             {
@@ -39,6 +41,9 @@ public sealed class SinceTests
                 _ => null,
             }
         );
+        await Within.UntilAsync(() => running.IsCompleted || positions.OfType<string>().Any());
+        await stop.CancelAsync();
+        await running.WaitAsync(Within.DefaultTimeout);
         Assert.Equal(position, positions.OfType<string>().First());
     }
 

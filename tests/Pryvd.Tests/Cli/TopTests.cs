@@ -91,7 +91,7 @@ public sealed class TopTests
         await using var daemon = await Started(StatusPageTests.Healthy());
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
-        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["top", "--timeout", "500ms"]).WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["top", "--timeout", "3s"]).WaitAsync(TimeSpan.FromSeconds(30)));
         Assert.EndsWith("\u001b[?1049l", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -115,7 +115,11 @@ public sealed class TopTests
         });
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
-        await run.ExecuteAsync(["top", "--timeout", "1s"]).WaitAsync(TimeSpan.FromSeconds(30));
+        using var stop = new CancellationTokenSource();
+        var running = run.ExecuteAsync(["top"], stop.Token);
+        await run.Out.WaitForAsync("more lines");
+        await stop.CancelAsync();
+        await running.WaitAsync(TimeSpan.FromSeconds(30));
 
         Assert.Matches(@"\(\d+ more lines; enlarge the window to see them\)", run.Out.ToString());
         Assert.DoesNotContain("n99", run.Out.ToString(), StringComparison.Ordinal);

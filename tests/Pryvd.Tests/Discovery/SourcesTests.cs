@@ -122,13 +122,15 @@ public sealed class SourcesTests : IAsyncLifetime
     {
         using var unresponsive = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
         var source = DnsSource("_x._tcp.example.test", unresponsive.Client.LocalEndPoint!.ToString()!);
-        var sources = new Sources(Run) { QueryTimeout = TimeSpan.FromSeconds(2) };
 
+        // The attempts take three quarters of the timeout. The rest is the margin for a busy machine.
+        var sources = new Sources(Run) { QueryTimeout = TimeSpan.FromSeconds(6) };
+        var again = sources.QueryAsync(source, CancellationToken.None);
         var listing = await sources.QueryAsync(source, CancellationToken.None);
 
         Assert.Empty(listing.Machines);
         Assert.Equal("no name server responded", listing.Error);
-        Assert.Equal(listing.Error, (await sources.QueryAsync(source, CancellationToken.None)).Error);
+        Assert.Equal(listing.Error, (await again).Error);
     }
 
     [Theory]

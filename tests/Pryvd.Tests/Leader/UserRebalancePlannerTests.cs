@@ -73,13 +73,13 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
             (UserMoveJob.Read(job)!.From, UserMoveJob.Read(job)!.To)
         );
 
-        await ProposeAsync(
-            Make.Envelope(envelope =>
-                envelope.PutJob = JobRecords.ToProto(
-                    new Model.Jobs.JobChange(State.Jobs.Values.Single() with { State = Model.Jobs.JobState.Done }, [])
-                )
-            )
-        );
+        // The leader also drives the job, and a change to an outdated version of it is refused.
+        await Within.UntilAsync(async () =>
+        {
+            var done = new Model.Jobs.JobChange(State.Jobs.Values.Single() with { State = Model.Jobs.JobState.Done }, []);
+            await _node.Session.ProposeAsync(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(done)));
+            return !State.Jobs.Values.Single().IsOpen;
+        });
         await rebalancer.RunAsync(State);
         Assert.Single(State.Jobs);
     }

@@ -14,6 +14,7 @@ public sealed class RecoverPlanTests
     public async Task A_survivor_reports_the_term_and_index_of_its_last_entry()
     {
         await using var node = await TestNode.InitAsync();
+        await FirstReport.WaitAsync(node.Session);
         var session = (MemberSession)node.Session;
         var (plan, last) = (RecoverFlow.Plan(session), session.Runner.Status.Last);
 

@@ -72,7 +72,7 @@ public sealed class OtlpTests
         answer = HttpStatusCode.TooManyRequests;
         await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System, () => problems))
         {
-            await Within.UntilAsync(() => node.Log.Lines.Any(line => line.Contains("429", StringComparison.Ordinal)));
+            await Within.UntilAsync(() => node.Log.Lines.Any(line => line.Contains("returned 429", StringComparison.Ordinal)));
         }
 
         clock.Passed += TimeSpan.FromMinutes(1);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Pryvd.Tests.Notify;
 
@@ -10,10 +11,13 @@ internal sealed class HookServer : IDisposable
 
     public HookServer()
     {
-        using var free = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
-        free.Start();
-        Address = $"http://127.0.0.1:{((IPEndPoint)free.LocalEndpoint).Port}";
-        free.Stop();
+        // The probe must not listen. A child process that starts at this moment would inherit it and block the port.
+        using (var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp))
+        {
+            probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+            Address = $"http://{probe.LocalEndPoint}";
+        }
+
         _listener.Prefixes.Add(Address + "/");
         _listener.Start();
         _ = ServeAsync();

@@ -5,13 +5,14 @@ using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Model.Receivers;
 using Pryvd.Tests.Api;
 using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Notify;
 
 /// <summary>V7: a leader sends notifications to real web and mail servers.</summary>
-public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDisposable
+public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IAsyncLifetime, IDisposable
 {
     private readonly HookServer _web = new();
     private readonly MailServer _mail = new();
@@ -19,6 +20,22 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     private TestNode Node => cluster.Node;
 
     private Receivers.ReceiversClient Receivers => new(Node.Channel);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    /// <summary>A leftover receiver would fail, and the alert about it would reach the next test's servers.</summary>
+    public async Task DisposeAsync()
+    {
+        foreach (var item in ReceiverSetting.In(Node.Session.Store.Read().State.Vars).ToList())
+        {
+            await Node.Vars.DeleteVarAsync(
+                new DeleteVarRequest { Scope = "cluster", Key = item.Name.Key },
+                TestCalls.WithDeadline
+            );
+        }
+
+        await Within.UntilAsync(() => Node.Session.Store.Read().State is { Notifications.Count: 0, Sources.Count: 0 });
+    }
 
     public void Dispose()
     {

@@ -16,6 +16,7 @@ public sealed class CommandVersionTests
     {
         await using var cluster = await InProcessCluster.WithVotersAsync(1);
         var session = cluster[0].Session;
+        await FirstReport.WaitAsync(session);
         await AppliedAsync(
             session,
             Make.Envelope(envelope =>

@@ -53,7 +53,7 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
                 token,
                 "",
                 [],
-                null,
+                DateTime.UtcNow + Within.DefaultTimeout,
                 CancellationToken.None
             );
             return true;
@@ -66,13 +66,17 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
     public async Task WaitForSameStateAsync()
     {
         await (await LeaderAsync()).SetAsync("marker", $"\"{Guid.NewGuid():N}\"");
-        await Within.UntilAsync(() => Running.Select(m => m.Session.Store.Digest).Distinct().Count() == 1);
+        await Within.UntilAsync(() =>
+            Running.All(m => m.Host.Phase == NodePhase.Running)
+            && Running.Select(m => m.Session.Store.Digest).Distinct().Count() == 1
+        );
     }
 
     public async Task<Machine> LeaderAsync()
     {
-        await Within.UntilAsync(() => Running.Any(m => m.Host.Session is { Leads: true }));
-        return Running.First(m => m.Host.Session is { Leads: true });
+        Machine? leader = null;
+        await Within.UntilAsync(() => (leader = Running.FirstOrDefault(m => m.Host.Session is { Leads: true })) is not null);
+        return leader!;
     }
 
     /// <summary>Waits until the observer is attached and returns its upstream node.</summary>

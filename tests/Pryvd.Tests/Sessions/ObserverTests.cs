@@ -36,8 +36,8 @@ public sealed class ObserverTests
         var observer = await cluster.JoinAsync("observer");
 
         await cluster[0].SetAsync("place", "\"here\"");
-        var index = await observer.Session.ReadIndexAsync();
-        Assert.True(index >= cluster[0].Session.Store.Applied);
+        var applied = cluster[0].Session.Store.Applied;
+        Assert.True(await observer.Session.ReadIndexAsync() >= applied);
         Assert.Equal("\"here\"", Value(observer, "place"));
 
         await observer.SetAsync("place", "\"there\"");
@@ -78,7 +78,10 @@ public sealed class ObserverTests
 
         remote = [.. remote.OrderBy(m => m.Host.Identity!.Cluster.NodeId, StringComparer.Ordinal)];
         await RestartAsync(remote[2], remote[3]);
-        await Within.UntilAsync(() => remote.Skip(2).All(m => m.Host.Session is ObserverSession { Depth: 2 }));
+        await Within.UntilAsync(
+            () => remote.Skip(2).All(m => m.Host.Session is ObserverSession { Depth: 2 }),
+            TimeSpan.FromSeconds(60)
+        );
         Assert.All(await Task.WhenAll(remote.Skip(2).Select(cluster.UpstreamOfAsync)), m => Assert.Equal(remote[0], m));
 
         await remote[0].StopAsync();
@@ -133,9 +136,9 @@ public sealed class ObserverTests
             spare.Host.Session is MemberSession member && member.Configuration.IsVoter(member.LogIdentity.Member)
         );
         await cluster.WaitForSameStateAsync();
-        Assert.Equal(NodeState.Ready, InProcessCluster.StateOf(spare));
+        await Within.UntilAsync(() => InProcessCluster.StateOf(spare) == NodeState.Ready);
         Assert.IsType<ObserverSession>(explicitObserver.Session);
-        Assert.Equal(3, leader.Session.Configuration.Voters.Count());
+        await Within.UntilAsync(() => leader.Session.Configuration.Voters.Count() == 3);
         Assert.False(File.Exists(spare.Host.Folder.ObserverPath));
     }
 
@@ -172,7 +175,9 @@ public sealed class ObserverTests
 
         await cluster[0].SetAsync("secret", "1");
         Assert.Null(Value(observer, "secret"));
-        Assert.Contains(observer.Log, l => l.Contains("was removed from the cluster", StringComparison.Ordinal));
+        await Within.UntilAsync(() =>
+            observer.Log.Any(l => l.Contains("was removed from the cluster", StringComparison.Ordinal))
+        );
     }
 
     private static async Task RestartAsync(params Machine[] machines)

@@ -159,7 +159,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [Fact]
     public async Task A_client_that_stops_reading_is_disconnected()
     {
-        var own = new WebNode { Limits = new WatchLimits(1, TimeSpan.FromSeconds(1)) };
+        var own = new WebNode { Limits = new WatchLimits(1, TimeSpan.FromSeconds(3)) };
         await own.InitializeAsync();
         var value = $"\"{new string('x', 200_000)}\"";
         foreach (var key in Enumerable.Range(0, 10))

@@ -171,6 +171,7 @@ public sealed class RemoteAccessTests : IDisposable
     public async Task Changes_need_an_operate_token_and_are_audited_with_its_name()
     {
         await using var node = await TestNode.InitAsync(withPort: true, callers: RemoteAccess.Create(Options(), _log.Log));
+        await FirstReport.WaitAsync(node.Session);
         using var client = ClientOf(node);
 
         Assert.Contains("The token of prometheus is read-only", await RefusedAsync(Token), StringComparison.Ordinal);

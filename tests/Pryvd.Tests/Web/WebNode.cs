@@ -18,10 +18,12 @@ public sealed class WebNode : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Node = await TestNode.InitAsync(Limits, withPort: true);
-        Socket = new HttpClient(new SocketsHttpHandler { ConnectCallback = async (_, cancel) => await ConnectAsync(cancel) })
+        var handler = new SocketsHttpHandler
         {
-            BaseAddress = new Uri("http://localhost/"),
+            ConnectCallback = async (_, cancel) => await ConnectAsync(cancel),
+            Expect100ContinueTimeout = Within.DefaultTimeout,
         };
+        Socket = new HttpClient(handler) { BaseAddress = new Uri("http://localhost/") };
         Port = new HttpClient { BaseAddress = new Uri($"http://{Node.Http}/") };
     }
 
