@@ -31,7 +31,9 @@ public sealed partial class ComposeAdviceTests
     }
 
     [GeneratedRegex(
-        @"raft recover|node decommission|decommission (that|this|those|some|it\b)|--accept-loss|component adopt|forget-data|restore --lost|leave --force|local\.db away|StateAnew\.HowTo|HowToRejoin|log and state to another folder"
+        @"raft recover|node decommission|decommission (that|this|those|some|it\b)|--accept-loss|"
+            + @"component adopt|forget-data|restore --lost|leave --force|"
+            + @"local\.db away|ResyncAdvice\.HowTo|HowToRejoin|log and state to another folder"
     )]
     private static partial Regex Advice();
 }
