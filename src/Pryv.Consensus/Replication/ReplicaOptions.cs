@@ -7,7 +7,10 @@ public sealed record ReplicaOptions
 {
     public RaftOptions Raft { get; init; } = new();
 
-    /// <summary>The state machine is made durable after this many applied entries. A much smaller number would write values that change often again and again.</summary>
+    /// <summary>
+    /// The state machine is made durable after this many applied entries. A much smaller number would write values that change
+    /// often again and again.
+    /// </summary>
     public int CheckpointEntries { get; init; } = 60_000;
 
     /// <summary>

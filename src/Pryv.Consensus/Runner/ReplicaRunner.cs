@@ -75,7 +75,10 @@ public sealed partial class ReplicaRunner : IDisposable
         _thread = new Thread(Run) { Name = "raft", IsBackground = true };
     }
 
-    /// <summary>Raised on the replica's thread when leader, term, role or configuration changes, and when the configuration is committed. Handlers must be quick.</summary>
+    /// <summary>
+    /// Raised on the replica's thread when leader, term, role or configuration changes, and when the configuration is committed.
+    /// Handlers must be quick.
+    /// </summary>
     public event Action<ReplicaStatus>? Changed;
 
     /// <summary>Completes with the exception if the Raft member fails, or with null if it is stopped normally.</summary>

@@ -59,7 +59,10 @@ public sealed class Samples(int capacity = 512)
         }
     }
 
-    /// <summary>The duration that <paramref name="share"/> (0 to 1) of the samples do not exceed, in milliseconds; 0 while there are fewer than <see cref="Fewest"/>.</summary>
+    /// <summary>
+    /// The duration that <paramref name="share"/> (0 to 1) of the samples do not exceed, in milliseconds; 0 while there are fewer
+    /// than <see cref="Fewest"/>.
+    /// </summary>
     public double Percentile(double share)
     {
         double[] sorted;

@@ -74,6 +74,9 @@ internal static class MachineNotices
             .Select(instances => $"{instances.Instance}")
             .ToList()
         where instances.Count > 0
+        let names = string.Join(", ", instances.Take(MaxListedNames))
+        let more = instances.Count > MaxListedNames ? $" and {instances.Count - MaxListedNames} more" : ""
+        let continues = instances.Count == 1 ? "it continues" : "they continue"
         select new Notice(
             AlertCode.OldDisk,
             $"node/{node.Name}",
@@ -81,7 +84,8 @@ internal static class MachineNotices
                 CultureInfo.InvariantCulture,
                 $"{node.Name} came back with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. "
             )
-                + $"The cluster has no newer data of {string.Join(", ", instances.Take(MaxListedNames))}{(instances.Count > MaxListedNames ? $" and {instances.Count - MaxListedNames} more" : "")}, so {(instances.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node."
+                + $"The cluster has no newer data of {names}{more}, so {continues} with the old data. "
+                + $"If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node."
         )
         {
             SinceMs = disk.SinceMs,
@@ -134,7 +138,8 @@ internal static class MachineNotices
             NodeWarningKind.DashboardCertificateExpiring => new Notice(
                 AlertCode.DashboardCertificateExpiring,
                 $"node/{node}",
-                $"The dashboard certificate of {node} expires on {warning.Expires:yyyy-MM-dd}. Replace the file that 'http_certificate' names on that node, and restart the daemon."
+                $"The dashboard certificate of {node} expires on {warning.Expires:yyyy-MM-dd}. "
+                    + "Replace the file that 'http_certificate' names on that node, and restart the daemon."
             ),
             NodeWarningKind.HttpsCertificateExpiring => HttpsAlert(warning, nowMs),
             NodeWarningKind.StandbyOutdated => new Notice(
@@ -150,7 +155,9 @@ internal static class MachineNotices
             NodeWarningKind.FrequentCrashes => new Notice(
                 AlertCode.FrequentCrashes,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} keeps crashing on {node} and is restarted each time. 'pryvd component explain {warning.Subject}' shows how it exited, and 'pryvd logs {warning.Subject}' shows its output."
+                $"{warning.Subject} keeps crashing on {node} and is restarted each time. "
+                    + $"'pryvd component explain {warning.Subject}' shows how it exited, "
+                    + $"and 'pryvd logs {warning.Subject}' shows its output."
             ),
             NodeWarningKind.InternalError => new Notice(
                 AlertCode.InternalError,
@@ -234,6 +241,10 @@ internal static class MachineNotices
             .Select(node => new Notice(
                 AlertCode.NodeCertificateExpiring,
                 $"node/{node.Name}",
-                $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has expired" : $"expires in {Age.Format(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' on that node shows why."
+                $"The certificate of {node.Name} {DescribeExpiry(node.Certificate.NotAfterMs - nowMs)} and was not renewed; "
+                    + "'journalctl -u pryvd' on that node shows why."
             ));
+
+    private static string DescribeExpiry(long remainingMs) =>
+        remainingMs <= 0 ? "has expired" : $"expires in {Age.Format(remainingMs)}";
 }

@@ -242,13 +242,7 @@ internal static class RunningNotices
                     + $"{(assignments.Count == 1 ? "backup" : "backups")} on other nodes."
             ))
             .Concat(
-                unsaved.Select(assignment =>
-                    InstanceNotice(
-                        AlertCode.HomeLost,
-                        assignment,
-                        $"{assignment.Instance} does not run{(HasBackup(state, assignment) ? "" : ", and there is no backup")}: {LostHome.Explain(state, assignment)}."
-                    )
-                )
+                unsaved.Select(assignment => InstanceNotice(AlertCode.HomeLost, assignment, DescribeLostHome(state, assignment)))
             )
             .Concat(
                 homeless
@@ -280,11 +274,23 @@ internal static class RunningNotices
             .Select(instances => new Notice(
                 AlertCode.InstanceUnplaced,
                 $"component/{instances[0].Component}",
-                $"{instances[0]}{(instances.Count > 1 ? $" and {instances.Count - 1} more of {instances[0].Component}" : "")} {(instances.Count > 1 ? "have" : "has")} no node; 'pryvd component explain {instances[0]}' shows why."
+                DescribeUnplaced(instances[0], instances.Count - 1)
             )
             {
                 IsOutage = true,
             });
+
+    private static string DescribeUnplaced(InstanceId first, int others)
+    {
+        var subject = others > 0 ? $"{first} and {others} more of {first.Component} have" : $"{first} has";
+        return $"{subject} no node; 'pryvd component explain {first}' shows why.";
+    }
+
+    private static string DescribeLostHome(ClusterState state, Assignment assignment)
+    {
+        var noBackup = HasBackup(state, assignment) ? "" : ", and there is no backup";
+        return $"{assignment.Instance} does not run{noBackup}: {LostHome.Explain(state, assignment)}.";
+    }
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
         state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component
@@ -335,7 +341,9 @@ internal static class RunningNotices
                 RunNotice(
                     AlertCode.RunFailed,
                     assignment,
-                    $"The last run of {assignment.Instance} failed: {assignment.Runs[^1].Failure}. 'pryvd logs {assignment.Instance}' shows its output, 'pryvd component trigger {assignment.Instance.Component}' runs it now."
+                    $"The last run of {assignment.Instance} failed: {assignment.Runs[^1].Failure}. "
+                        + $"'pryvd logs {assignment.Instance}' shows its output, "
+                        + $"'pryvd component trigger {assignment.Instance.Component}' runs it now."
                 )
             );
 
@@ -388,7 +396,9 @@ internal static class RunningNotices
         && UpdateProgress.From(state, component).Phase == UpdatePhase.Halted;
 
     private static string Why(InstanceId id, InstanceStatus status) =>
-        $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' shows {(status.Detail.Length > 0 ? "details" : "why")}.";
+        status.Detail.Length > 0
+            ? $"{id} is {status.State.Word()}: {status.Detail}; 'pryvd component explain {id}' shows details."
+            : $"{id} is {status.State.Word()}; 'pryvd component explain {id}' shows why.";
 
     /// <summary>
     /// Whether an instance is stuck. An instance with failing health checks normally does not count as stuck, because it will be

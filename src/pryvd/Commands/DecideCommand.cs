@@ -544,10 +544,16 @@ internal static partial class DecideCommand
             ? $"component {component.Name} is {(component.Deleting ? "being deleted" : "stopped")}"
             : CheckInCount(component, instance);
 
-    private static string? CheckInCount(Component component, InstanceId instance) =>
-        component.Spec.Has(instance)
-            ? null
-            : $"component {component.Name} has {component.Spec.Count} instances{(component.Spec.IsReplicated ? $" with {component.Spec.Replicas} copies each" : "")}, so there is no {instance}";
+    private static string? CheckInCount(Component component, InstanceId instance)
+    {
+        if (component.Spec.Has(instance))
+        {
+            return null;
+        }
+
+        var copies = component.Spec.IsReplicated ? $" with {component.Spec.Replicas} copies each" : "";
+        return $"component {component.Name} has {component.Spec.Count} instances{copies}, so there is no {instance}";
+    }
 
     /// <summary>
     /// Rejects a node that already hosts another replica of the instance, because a node failure would destroy both replicas.

@@ -299,7 +299,8 @@ public sealed class MemberSession : ClusterSession
         if (store.Applied < log.Base.Position.Index)
         {
             throw new SessionException(
-                $"the state in {context.Folder.Path} ends at {store.Applied}, but the log begins after {log.Base.Position.Index}: the state was lost or replaced by an old one. "
+                $"the state in {context.Folder.Path} ends at {store.Applied}, but the log begins after "
+                    + $"{log.Base.Position.Index}: the state was lost or replaced by an old one. "
                     + $"Restore the state from the peers: {context.HowToRejoin}"
             );
         }

@@ -42,7 +42,8 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
         );
         Assert.Contains("\"quoted\"\n{0}", properties["Detail"].GetString(), StringComparison.Ordinal);
         Assert.Equal(
-            $"/pryv.v1.Vars/SetVars {properties["Subject"]} by uid {Libc.EffectiveUser()}, pid {Environment.ProcessId} on n1: InvalidArgument in {properties["ElapsedMs"]} ms {properties["Detail"]}",
+            $"/pryv.v1.Vars/SetVars {properties["Subject"]} by uid {Libc.EffectiveUser()}, "
+                + $"pid {Environment.ProcessId} on n1: InvalidArgument in {properties["ElapsedMs"]} ms {properties["Detail"]}",
             entry.GetProperty("message").GetString()
         );
 

@@ -103,7 +103,10 @@ public sealed class RunningNoticesTests
         };
 
         Assert.Equal(
-            "n1 is dead; core/0 cannot run until that node is back. If the original machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. Instances then continue with data as old as the copy.",
+            "n1 is dead; core/0 cannot run until that node is back. "
+                + "If the original machine is permanently down, "
+                + "run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. "
+                + "Instances then continue with data as old as the copy.",
             Assert.Single(RunningNotices.Collect(state, world.Input.TimeMs)).Text
         );
     }
@@ -123,7 +126,9 @@ public sealed class RunningNoticesTests
         };
 
         Assert.Equal(
-            "n1 came back with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it continues with the old data. If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
+            "n1 came back with its disk as it was on 1970-01-01 00:01 UTC. "
+                + "The cluster has no newer data of core/0, so it continues with the old data. "
+                + "If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
             MachineNotices.Collect(state, 180_000).First().Text
         );
         Assert.DoesNotContain(MachineNotices.Collect(state, 120_000 + 49 * 3_600_000), notice =>
@@ -155,7 +160,8 @@ public sealed class RunningNoticesTests
         world.SetSaved(new InstanceId("core", 0), new InstanceId("core", 1));
         Assert.Equal(
             [
-                "core/0, core/1 lost their data with a node that was removed from the cluster. 'pryvd backup restore --lost' restores the last backups on other nodes.",
+                "core/0, core/1 lost their data with a node that was removed from the cluster. "
+                    + "'pryvd backup restore --lost' restores the last backups on other nodes.",
             ],
             Outages(world)
         );

@@ -130,7 +130,9 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
             (await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Key = "used.password" }, TestCalls.WithDeadline)).Notes
         );
         Assert.Contains(
-            "uses-a keeps running, but would fail at the next start: variable used.password is not set for uses-a on node n1; 'pryvd var set --secret used.password=@FILE' sets it for all",
+            "uses-a keeps running, but would fail at the next start: "
+                + "variable used.password is not set for uses-a on node n1; "
+                + "'pryvd var set --secret used.password=@FILE' sets it for all",
             deleteNote,
             StringComparison.Ordinal
         );

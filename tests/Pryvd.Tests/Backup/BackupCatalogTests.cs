@@ -37,7 +37,8 @@ public sealed class BackupCatalogTests : IDisposable
     {
         await PrepareAsync();
         await ShellAsync(
-            "mkdir sub; echo one >sub/one; chmod 640 sub/one; ln -s /etc/passwd out; ln sub/one two; truncate -s 1M holes; touch \"$(printf 'caf\\351')\"; mkfifo pipe"
+            "mkdir sub; echo one >sub/one; chmod 640 sub/one; ln -s /etc/passwd out; ln sub/one two; "
+                + "truncate -s 1M holes; touch \"$(printf 'caf\\351')\"; mkfifo pipe"
         );
 
         // Creating a device file requires root.
@@ -574,7 +575,9 @@ public sealed class BackupCatalogTests : IDisposable
         await ShellAsync("head -c 30000000 /dev/urandom >data");
         await SaveAsync("core/1");
         using var remote = await LockedAsync(
-            "exec unshare --uts --pid --fork --kill-child sh -c 'hostname elsewhere; restic --limit-download 3000 check --read-data & until ls $RESTIC_REPOSITORY/locks | grep -qE ^.{64}$; do :; done; kill -STOP $!; read word; kill -CONT $!; wait'"
+            "exec unshare --uts --pid --fork --kill-child sh -c 'hostname elsewhere; "
+                + "restic --limit-download 3000 check --read-data & until ls $RESTIC_REPOSITORY/locks | grep -qE ^.{64}$; "
+                + "do :; done; kill -STOP $!; read word; kill -CONT $!; wait'"
         );
         var saving = new BackupWriter(Open(), _progress.Add).WaitAsync(default);
         for (
@@ -750,7 +753,8 @@ public sealed class BackupCatalogTests : IDisposable
     private static Task<string> ListingAsync(string folder) =>
         RunAsync(
             folder,
-            "find . -mindepth 1 \\( -type d -printf '%y %m %p\\n' -o -printf '%y %m %s %n %p %l\\n' \\) | LC_ALL=C sort | od -c; find . -type f -print0 | LC_ALL=C sort -z | xargs -0 cat | sha256sum"
+            "find . -mindepth 1 \\( -type d -printf '%y %m %p\\n' -o -printf '%y %m %s %n %p %l\\n' \\) | "
+                + "LC_ALL=C sort | od -c; find . -type f -print0 | LC_ALL=C sort -z | xargs -0 cat | sha256sum"
         );
 
     private Task<string> ShellAsync(string script) => RunAsync(Home, script);

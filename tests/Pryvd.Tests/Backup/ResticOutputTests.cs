@@ -61,7 +61,8 @@ public sealed class ResticOutputTests
         false
     )]
     [InlineData(
-        "Fatal: unable to open config file: unexpected HTTP response (503): 503 Service Unavailable\nIs there a repository at the following location?\nrest:http://not found/",
+        "Fatal: unable to open config file: unexpected HTTP response (503): 503 Service Unavailable\n"
+            + "Is there a repository at the following location?\nrest:http://not found/",
         false
     )]
     [InlineData("Fatal: unable to open config file: stat /mnt/config: stale NFS file handle", false)]

@@ -226,8 +226,11 @@ public sealed class ReaderTests
         var repeated = new StringBuilder()
             .Insert(0, fragment, (maxLength - template.Length) / fragment.Length / placeholders)
             .ToString();
-        var quoted =
-            $"\"{repeated.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal)}\"";
+        var escaped = repeated
+            .Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal)
+            .Replace("\n", "\\n", StringComparison.Ordinal);
+        var quoted = $"\"{escaped}\"";
         return string.Concat(
             template.Select(c =>
                 c switch

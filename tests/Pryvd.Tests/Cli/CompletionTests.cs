@@ -79,7 +79,8 @@ public sealed class CompletionTests
         await File.WriteAllTextAsync(folder.In("script"), (await CliRun.RunAsync(null, "completion", "bash")).Out.ToString());
         var words = string.Join(' ', line.Split(' ').Select(word => $"'{word}'"));
         var script =
-            $"set -u; cd '{folder.Path}'\n{before}\nsource '{folder.In("script")}'; COMP_WORDS=({words}); COMP_CWORD={line.Split(' ').Length - 1}; _pryvd; printf '%s\\n' \"${{COMPREPLY[@]}}\"";
+            $"set -u; cd '{folder.Path}'\n{before}\nsource '{folder.In("script")}'; COMP_WORDS=({words}); "
+            + $"COMP_CWORD={line.Split(' ').Length - 1}; _pryvd; printf '%s\\n' \"${{COMPREPLY[@]}}\"";
         using var bash = Process.Start(
             new ProcessStartInfo("bash")
             {

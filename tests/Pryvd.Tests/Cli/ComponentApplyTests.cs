@@ -25,7 +25,11 @@ public sealed class ComponentApplyTests : IDisposable
     public async Task R5_history_and_diff_show_the_changes_and_rollback_restores_a_version()
     {
         const string spec =
-            """{"name":"web","count":COUNT,"driver":"process","artifact":null,"command":["/bin/web"],"prepare":[],"environment":{},"ports":[],"checks":[],"resources":{"cpu_millis":0,"memory_mb":0},"constraints":[],"spread":[],"home":"wait","exclusive":true,"restart":{"first_delay_ms":500,"last_delay_ms":30000,"loop_crashes":5,"loop_window_ms":60000,"unhealthy":true},"stop":{"signal":"SIGTERM","grace_ms":10000},"user":null,"priority":50,"routes":[],"logs":{"file_bytes":16777216,"files":4}}""";
+            """{"name":"web","count":COUNT,"driver":"process","artifact":null,"command":["/bin/web"],"prepare":[],"environment":"""
+            + """{},"ports":[],"checks":[],"resources":{"cpu_millis":0,"memory_mb":0},"constraints":[],"spread":"""
+            + """[],"home":"wait","exclusive":true,"restart":{"first_delay_ms":500,"last_delay_ms":30000,"loop_crashes":5,"loop_window_ms":"""
+            + """60000,"unhealthy":true},"stop":{"signal":"SIGTERM","grace_ms":10000},"user":null,"priority":50,"routes":"""
+            + """[],"logs":{"file_bytes":16777216,"files":4}}""";
         await using var daemon = await HealthyWaitTests.StartDaemon();
         daemon.On<GetComponentHistoryRequest>(_ => new GetComponentHistoryReply
         {
@@ -120,7 +124,8 @@ public sealed class ComponentApplyTests : IDisposable
         await File.WriteAllTextAsync(_folder.In(".env"), "OLD_PASSWORD=same\nNEW_PASSWORD=geheim\nOPEN_PASSWORD=open\n");
         await File.WriteAllTextAsync(
             _folder.In("compose.yaml"),
-            "name: web\nservices: { app: { build: ., x-pryvd: { command: [run] }, environment: ['A=${OLD_PASSWORD}', 'B=${NEW_PASSWORD}', 'C=${OPEN_PASSWORD}'] } }\n"
+            "name: web\nservices: { app: { build: ., x-pryvd: { command: [run] }, environment: ['A=${OLD_PASSWORD}', "
+                + "'B=${NEW_PASSWORD}', 'C=${OPEN_PASSWORD}'] } }\n"
         );
         daemon.On<TakeImageRequest>(_ => new ArtifactContent { Sha256 = new string('1', 64), ImageId = "sha256:1" });
 

@@ -122,7 +122,8 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(
-            "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is skipped: node n1 is dead; it last reported healthy.\n",
+            "note: The only running instance of core restarts. The component is unavailable meanwhile.\n"
+                + "note: core/1 is skipped: node n1 is dead; it last reported healthy.\n",
             run.Error.ToString()
         );
     }

@@ -135,7 +135,9 @@ public sealed class ContextTests : IAsyncLifetime
         using var taken = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
         taken.Start();
         var tools = await SshAsync(
-            $"RemoteCommand true\n  RequestTTY force\n  SessionType none\n  StdinNull yes\n  ForkAfterAuthentication yes\n  ExitOnForwardFailure yes\n  ClearAllForwardings yes\n  LocalForward {taken.LocalEndpoint} n1:80",
+            "RemoteCommand true\n  RequestTTY force\n  SessionType none\n  StdinNull yes\n"
+                + "  ForkAfterAuthentication yes\n  ExitOnForwardFailure yes\n  ClearAllForwardings yes\n"
+                + $"  LocalForward {taken.LocalEndpoint} n1:80",
             """ForceCommand printf '\033]0;n1\007'; eval "$SSH_ORIGINAL_COMMAND" """
         );
         await OkAsync($"context add far ssh://far.example{_there.Socket}");
@@ -232,11 +234,15 @@ public sealed class ContextTests : IAsyncLifetime
         File.Copy(_home.In("key.pub"), _home.In("authorized"));
         await File.WriteAllTextAsync(
             _home.In("sshd_config"),
-            $"HostKey {_home.In("key")}\nAuthorizedKeysFile {_home.In("authorized")}\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPidFile none\n{serverSettings}\n"
+            $"HostKey {_home.In("key")}\nAuthorizedKeysFile {_home.In("authorized")}\nStrictModes no\n"
+                + $"PermitRootLogin yes\nUsePAM no\nPidFile none\n{serverSettings}\n"
         );
         await File.WriteAllTextAsync(
             _home.In("config"),
-            $"Host *\n  {settings}\n  IdentityFile {_home.In("key")}\n  IdentitiesOnly yes\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n  ProxyCommand sh -c 'mkdir -p /run/sshd 2>/dev/null; exec $(command -v sshd) -i -f {_home.In("sshd_config")}'\n"
+            $"Host *\n  {settings}\n  IdentityFile {_home.In("key")}\n  IdentitiesOnly yes\n  StrictHostKeyChecking no\n"
+                + "  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n"
+                + "  ProxyCommand sh -c 'mkdir -p /run/sshd 2>/dev/null; "
+                + $"exec $(command -v sshd) -i -f {_home.In("sshd_config")}'\n"
         );
         var path = Environment.GetEnvironmentVariable("PATH");
         var real = (await OutsideProgram.RunAsync("sh", ["-c", "command -v ssh"])).Trim();

@@ -29,7 +29,8 @@ public sealed class HealthyWaitTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Equal(
-            "~ component web (changed)\nweb/0  n1  healthy\nweb/0  n1  starting\nweb/0  n1  healthy\n1 component applied, 1 changed; all instances are healthy.\n",
+            "~ component web (changed)\nweb/0  n1  healthy\nweb/0  n1  starting\nweb/0  n1  healthy\n"
+                + "1 component applied, 1 changed; all instances are healthy.\n",
             run.Out.ToString()
         );
         Assert.Equal(ComponentApplyTests.Yaml, daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml);

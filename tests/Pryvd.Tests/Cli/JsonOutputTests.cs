@@ -66,9 +66,8 @@ public sealed class JsonOutputTests
         await Prints(
             daemon,
             "var get a --scope node/n1 --stale",
-            $$"""
-            {"key":"a","value":{{printed}},"scope":"node/n1","version":3,"secret":false,"index":9,"time":"{{Rfc}}","actor":"root@n1","info":{"applied_index":12,"stale":true,"age_ms":40 } }
-            """
+            $$"""{"key":"a","value":{{printed}},"scope":"node/n1","version":3,"secret":false,"index":"""
+                + $$"""9,"time":"{{Rfc}}","actor":"root@n1","info":{"applied_index":12,"stale":true,"age_ms":40 } }"""
         );
         Assert.True(daemon.RequestsOf<GetVarRequest>()[0].Mode.Stale);
     }

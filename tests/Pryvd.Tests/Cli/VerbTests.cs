@@ -31,7 +31,9 @@ public sealed class VerbTests
     )]
     [InlineData(
         "var set a=x n=25 t=true o={\"b\":1} e= s=a=b",
-        """{ "requestId": "id-1", "scope": "cluster", "vars": [ { "key": "a", "json": "\"x\"" }, { "key": "n", "json": "25" }, { "key": "t", "json": "true" }, { "key": "o", "json": "{\"b\":1}" }, { "key": "e", "json": "\"\"" }, { "key": "s", "json": "\"a=b\"" } ] }"""
+        """{ "requestId": "id-1", "scope": "cluster", "vars": [ { "key": "a", "json": "\"x\"" }, { "key": "n", "json": "25" }, """
+            + """{ "key": "t", "json": "true" }, { "key": "o", "json": "{\"b\":1}" }, """
+            + """{ "key": "e", "json": "\"\"" }, { "key": "s", "json": "\"a=b\"" } ] }"""
     )]
     [InlineData(
         "var set --string n=25 --secret --scope group/eu --if-version 0",

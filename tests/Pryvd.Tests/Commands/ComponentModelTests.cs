@@ -267,10 +267,12 @@ public sealed class ComponentModelTests
     }
 
     private static string Text(string name, int ordinal, ModelAssignment assignment) =>
-        $"{name}/{ordinal} {assignment.Node} {assignment.Generation} v{assignment.Version} {assignment.Wanted} {assignment.HomeMade} {assignment.Restart} {assignment.State}";
+        $"{name}/{ordinal} {assignment.Node} {assignment.Generation} v{assignment.Version} {assignment.Wanted} "
+        + $"{assignment.HomeMade} {assignment.Restart} {assignment.State}";
 
     private static string Text(Assignment item, ComponentTables running) =>
-        $"{item.Instance} {item.Node} {item.Generation} v{item.SpecVersion} {item.Wanted} {item.HomeMade} {item.Restart} {running.StatusOf(item)?.State.Word() ?? ""}";
+        $"{item.Instance} {item.Node} {item.Generation} v{item.SpecVersion} {item.Wanted} {item.HomeMade} {item.Restart} "
+        + $"{running.StatusOf(item)?.State.Word() ?? ""}";
 
     private sealed record ModelComponent
     {

@@ -135,7 +135,9 @@ public sealed class MachineCommandTests
         Assert.Equal(CommandVersions.Second, CommandVersions.RequiredBy(Make.Set("cluster", key, value)));
         Assert.Equal(CommandVersions.First, CommandVersions.RequiredBy(Make.Set("cluster", "pryvd.voters", "5")));
         Assert.Equal(
-            $"there is no setting {key}; settings are pryvd.events.max_count, pryvd.events.max_age_hours, pryvd.voters, pryvd.members, pryvd.raft.heartbeat_ms, pryvd.raft.election_ms, pryvd.history.max_versions, pryvd.dead_timeout_ms, pryvd.ports.first, pryvd.ports.last, pryvd.failover.parallel",
+            $"there is no setting {key}; settings are pryvd.events.max_count, pryvd.events.max_age_hours, pryvd.voters, "
+                + "pryvd.members, pryvd.raft.heartbeat_ms, pryvd.raft.election_ms, pryvd.history.max_versions, "
+                + "pryvd.dead_timeout_ms, pryvd.ports.first, pryvd.ports.last, pryvd.failover.parallel",
             first.Apply(Make.Set("cluster", key, value)).Message
         );
     }

@@ -13,7 +13,8 @@ public sealed class DirectoryTreeTests : IDisposable
     public void The_size_counts_the_blocks_of_each_file_once_and_ignores_holes()
     {
         Run(
-            "mkdir -p 'a/-b c' && head -c 3000000 /dev/zero >a/large && ln a/large 'a/-b c/other name' && truncate -s 5G a/holes && ln -s / a/link && : >\"$(printf 'a/new\\nline\\377')\""
+            "mkdir -p 'a/-b c' && head -c 3000000 /dev/zero >a/large && ln a/large 'a/-b c/other name' && "
+                + "truncate -s 5G a/holes && ln -s / a/link && : >\"$(printf 'a/new\\nline\\377')\""
         );
         Assert.Equal(long.Parse(Run("du -s --block-size=1 . | cut -f 1"), null), DirectoryTree.Size(_folder.Path));
         Assert.Throws<IOException>(() => DirectoryTree.Size(_folder.In("missing")));

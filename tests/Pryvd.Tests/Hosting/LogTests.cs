@@ -135,7 +135,8 @@ public sealed class LogTests
             audit.Select(line => int.Parse(line.Split("uid ")[1].Split(' ')[0], CultureInfo.InvariantCulture))
         );
         Assert.Contains(
-            $" warning {(2 * each) - debug - audit.Count} log entries were dropped because the log output was too slow, including {each - audit.Count} audit or security",
+            $" warning {(2 * each) - debug - audit.Count} log entries were dropped because the log output was too slow, "
+                + $"including {each - audit.Count} audit or security",
             lines[^1],
             StringComparison.Ordinal
         );

@@ -50,7 +50,9 @@ public sealed partial class LimitsPageTests
     [Fact]
     public void The_limits_of_a_component_are_those_of_the_program() =>
         Assert.Contains(
-            $"{Size(SpecLimits.Bytes)} as JSON ({Size(SpecLimits.BytesWithParts)} if it has parts), {SpecLimits.Parts} parts, {Number(SpecLimits.Ports)} ports, {SpecLimits.Checks} checks, {SpecLimits.PrepareSteps} prepare steps, "
+            $"{Size(SpecLimits.Bytes)} as JSON ({Size(SpecLimits.BytesWithParts)} if it has parts), "
+                + $"{SpecLimits.Parts} parts, {Number(SpecLimits.Ports)} ports, {SpecLimits.Checks} checks, "
+                + $"{SpecLimits.PrepareSteps} prepare steps, "
                 + $"{Number(SpecLimits.Variables)} variables, {SpecLimits.Routes} routes and {SpecLimits.Files} files.",
             File.ReadAllText(Path.Combine(Repository.Root, "docs/components.md")),
             StringComparison.Ordinal

@@ -248,10 +248,15 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
         ];
     }
 
-    private static string SeriesOf(string name, string labels) =>
-        name.Length == 0
-            ? ""
-            : $"{name}{{{string.Join(',', labels.Split(',', StringSplitOptions.RemoveEmptyEntries).Concat(CommonLabels).DistinctBy(label => label.Split('=')[0]).Order(StringComparer.Ordinal))}}}";
+    private static string SeriesOf(string name, string labels)
+    {
+        var all = labels
+            .Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Concat(CommonLabels)
+            .DistinctBy(label => label.Split('=')[0])
+            .Order(StringComparer.Ordinal);
+        return name.Length == 0 ? "" : $"{name}{{{string.Join(',', all)}}}";
+    }
 
     /// <summary>A test series and its expected alert, which is null if no alert should fire.</summary>
     private sealed record Case(string Name, string Labels, string Values, string? Alert)

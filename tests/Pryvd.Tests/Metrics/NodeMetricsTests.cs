@@ -96,7 +96,9 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
         );
 
         Assert.Equal(
-            "# HELP x_total Of\\nall.\n# TYPE x_total counter\nx_total{node=\"n\\\"1\",name=\"a\\\"} 1\\nb{c=\\\"<script>\\\\ \u202e \t\"} NaN\nx_total{node=\"n\\\"1\",name=\"\"} 1E+21\n",
+            "# HELP x_total Of\\nall.\n# TYPE x_total counter\n"
+                + "x_total{node=\"n\\\"1\",name=\"a\\\"} 1\\nb{c=\\\"<script>\\\\ \u202e \t\"} NaN\n"
+                + "x_total{node=\"n\\\"1\",name=\"\"} 1E+21\n",
             text
         );
     }

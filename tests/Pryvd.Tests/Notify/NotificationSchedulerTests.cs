@@ -38,7 +38,8 @@ public sealed class NotificationSchedulerTests
 
     [Theory]
     [InlineData(
-        "The last run of nightly/0 failed: it ended by itself with exit code 3. 'pryvd logs nightly/0' shows its output, 'pryvd component trigger nightly' runs it now.",
+        "The last run of nightly/0 failed: it ended by itself with exit code 3. "
+            + "'pryvd logs nightly/0' shows its output, 'pryvd component trigger nightly' runs it now.",
         "[prod] The last run of nightly/0 failed: it ended by itself with exit code 3."
     )]
     [InlineData(

@@ -396,7 +396,9 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IAs
         {
             var logLines = Node.Log.Lines.Where(line => line.Contains("notifi", StringComparison.OrdinalIgnoreCase)).TakeLast(30);
             Assert.Fail(
-                $"{string.Join('\n', logLines)}\n{string.Join('\n', (await Status()).Notices)}\n{Node.Session.Store.Read().State.Notifications.Count} told, {_mail.Mails.Count} mails: {string.Join('\n', _mail.Mails)}"
+                $"{string.Join('\n', logLines)}\n{string.Join('\n', (await Status()).Notices)}\n"
+                    + $"{Node.Session.Store.Read().State.Notifications.Count} told, {_mail.Mails.Count} mails: "
+                    + $"{string.Join('\n', _mail.Mails)}"
             );
         }
     }

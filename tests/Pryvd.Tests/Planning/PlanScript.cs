@@ -213,7 +213,8 @@ internal sealed class PlanScript
         [
             .. PlanValidator.Validate(_world.Input, plan).Select(violation => $"NONSENSE {violation}"),
             .. plan.Decisions.Select(decision =>
-                $"{decision.Bucket}: {decision.Action} {decision.Instance} on {_world.Input.NameOf(decision.Node)}{Ports(decision.Ports)}, because {decision.Reason}"
+                $"{decision.Bucket}: {decision.Action} {decision.Instance} on "
+                + $"{_world.Input.NameOf(decision.Node)}{Ports(decision.Ports)}, because {decision.Reason}"
             ),
             .. plan.Steps.Select(step =>
                 $"{step.Action} {step.Component}{(step.RollbackVersion > 0 ? $" to version {step.RollbackVersion}" : "")}, because {step.Reason}"
@@ -227,7 +228,10 @@ internal sealed class PlanScript
 
     private IEnumerable<string> Where() =>
         _world.State.Running.Assignments.All.Select(assignment =>
-            $"{assignment.Instance} on {_world.Input.NameOf(assignment.Node)} version {assignment.SpecVersion} {(assignment.Wanted ? "wanted" : "stopped")}{(assignment.Role == InstanceRole.Alone ? "" : $" {assignment.Role.Word()}")}{Ports(assignment.Ports)}"
+            $"{assignment.Instance} on {_world.Input.NameOf(assignment.Node)} version {assignment.SpecVersion} "
+            + (assignment.Wanted ? "wanted" : "stopped")
+            + (assignment.Role == InstanceRole.Alone ? "" : $" {assignment.Role.Word()}")
+            + Ports(assignment.Ports)
         );
 
     private IEnumerable<string> Explain(InstanceId instance)

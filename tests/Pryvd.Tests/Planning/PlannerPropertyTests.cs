@@ -305,7 +305,8 @@ public sealed class PlannerPropertyTests
             .Check(Thorough);
 
     private static string RunOf(Assignment assignment) =>
-        $"{assignment.Instance} {assignment.Node} {assignment.Generation} {assignment.RunVersion} {assignment.Wanted} {assignment.Restart} {string.Join(' ', assignment.Ports)}";
+        $"{assignment.Instance} {assignment.Node} {assignment.Generation} {assignment.RunVersion} {assignment.Wanted} "
+        + $"{assignment.Restart} {string.Join(' ', assignment.Ports)}";
 
     private static string Text(Plan plan) =>
         string.Join(

@@ -103,7 +103,9 @@ public sealed class RouteTableTests
             RouteTable
                 .Build(_records.State)
                 .Select(route =>
-                    $"{route.Host}:{string.Concat(route.Paths.Select(path => $" {path.Path}"))}{string.Concat(route.AllTargets.Select(target => $" {target.Instance}"))}"
+                    $"{route.Host}:"
+                    + string.Concat(route.Paths.Select(path => $" {path.Path}"))
+                    + string.Concat(route.AllTargets.Select(target => $" {target.Instance}"))
                 )
         );
     }

@@ -40,7 +40,9 @@ public sealed class SpecFilesTests
     public void Placement_and_schedule_survive_a_round_trip()
     {
         const string file =
-            "component: nightly\ncount: each_node\nschedule: { at: 0 3 * * *, zone: Europe/Zurich }\ncommand: [/usr/bin/job]\nrestart: { retries: 2 }\nports: { http: auto }\nroutes: { example.com/api/: http, \"*.example.com\": http }\n";
+            "component: nightly\ncount: each_node\nschedule: { at: 0 3 * * *, zone: Europe/Zurich }\n"
+            + "command: [/usr/bin/job]\nrestart: { retries: 2 }\nports: { http: auto }\n"
+            + "routes: { example.com/api/: http, \"*.example.com\": http }\n";
         var spec = Files.One(file);
 
         Assert.Equal(
@@ -152,7 +154,9 @@ public sealed class SpecFilesTests
     public void An_environment_is_kept_as_it_is_written()
     {
         var spec = Files.One(
-            "component: web\ncommand: [/usr/bin/web, 007]\nenvironment: { ZIP: 01234, PHONE: +4912345, ON: yes, SIZE: 1_000, RATIO: 1.50, DAY: 2024-01-02, FLAG: True }\n"
+            "component: web\ncommand: [/usr/bin/web, 007]\n"
+                + "environment: { ZIP: 01234, PHONE: +4912345, ON: yes, SIZE: 1_000, RATIO: 1.50, DAY: 2024-01-02, FLAG: "
+                + "True }\n"
         );
 
         Assert.Equal(
@@ -344,7 +348,8 @@ public sealed class SpecFilesTests
     {
         var spec = Files
             .Read(
-                "component: web\ncommand: /usr/bin/python3 -m http.server 'my site'\nprepare: [/bin/true -x]\nhooks: { freeze: /bin/sync }\nchecks: [{ command: /bin/test -d / }]\n"
+                "component: web\ncommand: /usr/bin/python3 -m http.server 'my site'\nprepare: [/bin/true -x]\n"
+                    + "hooks: { freeze: /bin/sync }\nchecks: [{ command: /bin/test -d / }]\n"
             )
             .Specs.Single();
         Assert.Equal(["/usr/bin/python3", "-m", "http.server", "my site"], spec.Command);

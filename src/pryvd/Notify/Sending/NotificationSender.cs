@@ -110,9 +110,11 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
             var buffer = new byte[MaxResponseBytes];
             var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel);
             var responseText = System.Text.Encoding.UTF8.GetString(buffer, 0, length).Trim();
+            var redirect = response.Headers.Location is null ? "" : ", a redirect: configure the address that it redirects to";
+            var details = responseText.Length > 0 ? $": {responseText}" : "";
             return new DeliveryResult(
                 response.IsSuccessStatusCode && isErrorBody?.Invoke(responseText) != true,
-                $"{request.RequestUri!.Host} answered {(int)response.StatusCode} {response.ReasonPhrase}{(response.Headers.Location is null ? "" : ", a redirect: configure the address that it redirects to")}{(responseText.Length > 0 ? $": {responseText}" : "")}"
+                $"{request.RequestUri!.Host} answered {(int)response.StatusCode} {response.ReasonPhrase}{redirect}{details}"
             );
         }
     }

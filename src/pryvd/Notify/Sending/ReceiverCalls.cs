@@ -146,7 +146,8 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         if (request.Names.FirstOrDefault(name => !Silence.IsKnownName(state, name) && !silences.ContainsKey(name)) is { } unknown)
         {
             throw Errors.NotFound(
-                $"There is no component, node or alert kind named '{Model.Clip.To(unknown, Model.Names.MaxName)}'; the alert kinds are {string.Join(", ", NoticeKinds.AllNames)}."
+                $"There is no component, node or alert kind named '{Model.Clip.To(unknown, Model.Names.MaxName)}'; "
+                    + $"the alert kinds are {string.Join(", ", NoticeKinds.AllNames)}."
             );
         }
 

@@ -125,7 +125,8 @@ public static class FailoverJob
         && !job.Get(MachineOff)
         && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
         && !HasLostData(state, assignment)
-            ? $"node {home.Name} does not answer, but may still be running {assignment.Instance}, so a failover could leave two processes accepting writes. Switch that machine off, and confirm with --machine-off"
+            ? $"node {home.Name} does not answer, but may still be running {assignment.Instance}, so a failover could leave "
+                + "two processes accepting writes. Switch that machine off, and confirm with --machine-off"
             : null;
 
     private static StepResult Check(Job job, StepInput input)

@@ -48,7 +48,8 @@ public sealed class PreparedFolderTests : IDisposable
         using var fetcher = new ArtifactFetcher(await StoreAsync(content, artifact), _ => []);
 
         using var attacker = Sh.Start(
-            $"cd {paths.Versions}/core; while :; do for d in {key.Version}-{key.Content}.new/d*; do [ -h $d ] || ! mv $d $d.away || ln -s {machine} $d; done; done 2>/dev/null",
+            $"cd {paths.Versions}/core; while :; do for d in {key.Version}-{key.Content}.new/d*; do [ -h $d ] || "
+                + $"! mv $d $d.away || ln -s {machine} $d; done; done 2>/dev/null",
             nobody
         );
         try

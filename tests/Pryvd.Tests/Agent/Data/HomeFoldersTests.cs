@@ -418,7 +418,8 @@ public sealed class HomeFoldersTests : IDisposable
     {
         Folders.Ensure(Make.Assignment(Make.Core0, 7, Make.Spec("core", leased: true)));
         Sh.Run(
-            $"mkdir {_folder.Path}/other; touch {_folder.Path}/other/kept; cd {Paths.Scratch(Make.Core0)}; ln -s {_folder.Path}/other link; mkdir $(printf 'a\\377b'); touch $(printf 'a\\377b/c\\376')"
+            $"mkdir {_folder.Path}/other; touch {_folder.Path}/other/kept; cd {Paths.Scratch(Make.Core0)}; "
+                + $"ln -s {_folder.Path}/other link; mkdir $(printf 'a\\377b'); touch $(printf 'a\\377b/c\\376')"
         );
 
         Folders.CleanUp(Make.Core0);
@@ -439,7 +440,9 @@ public sealed class HomeFoldersTests : IDisposable
         File.WriteAllText(outside, "of somebody else");
         File.WriteAllText(linked, "of somebody else");
         Shell(
-            $"cd {Home} && mkdir -m 755 a && echo 1 >a/own && ln a/own a/again && echo 2 >a/daemons && chown 1:1 a/daemons && ln {outside} a/planted && ln -s {linked} a/link && : >\"$(printf 'a/\\377')\" && chmod 750 ."
+            $"cd {Home} && mkdir -m 755 a && echo 1 >a/own && ln a/own a/again && echo 2 >a/daemons && "
+                + $"chown 1:1 a/daemons && ln {outside} a/planted && ln -s {linked} a/link && : >\"$(printf 'a/\\377')\" && "
+                + "chmod 750 ."
         );
 
         string Owners() => Shell($"cd {Home} && stat -c '%U' . a a/own a/again a/daemons a/link | tr '\\n' ' '; stat -c %a .");

@@ -46,7 +46,8 @@ public abstract class DriverContract : RunContract
     public async Task Processes_that_outlive_the_start_script_and_the_grace_period_are_killed()
     {
         var request = Lab.Shell(
-            "(trap '' TERM; echo up > up; while :; do sleep 0.1; done) & echo $! > child; setsid sh -c \"trap '' TERM; echo up > out; while :; do sleep 0.1; done\" & echo $! > stray; wait"
+            "(trap '' TERM; echo up > up; while :; do sleep 0.1; done) & echo $! > child; setsid sh -c \"trap '' TERM; "
+                + "echo up > out; while :; do sleep 0.1; done\" & echo $! > stray; wait"
         );
         await Lab.StartAsync(request);
         await Lab.Written("up");

@@ -15,7 +15,8 @@ namespace Pryvd.Tests.Agent.Drivers;
 public sealed class ForeignListenerTests : IAsyncLifetime
 {
     private const string Listen =
-        "perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalAddr => \"127.0.0.1\", LocalPort => $ARGV[0], Listen => 5, ReuseAddr => 1) or die; sleep 100' ";
+        "perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalAddr => \"127.0.0.1\", LocalPort => $ARGV[0], "
+        + "Listen => 5, ReuseAddr => 1) or die; sleep 100' ";
     private readonly GuardLab _lab = new();
 
     public Task InitializeAsync() => Task.CompletedTask;

@@ -344,7 +344,8 @@ public sealed class GuardTests : IAsyncLifetime
     public async Task Long_lines_are_split_and_logs_rotate()
     {
         var request = _lab.Shell(
-            "printf é; head -c 150000 /dev/zero | tr '\\0' x; echo; echo err >&2; printf 'a\\000b\\r\\n'; i=0; while [ $i -lt 400 ]; do echo $i; i=$((i+1)); done; printf end"
+            "printf é; head -c 150000 /dev/zero | tr '\\0' x; echo; echo err >&2; printf 'a\\000b\\r\\n'; i=0; "
+                + "while [ $i -lt 400 ]; do echo $i; i=$((i+1)); done; printf end"
         );
         await _lab.StartAsync(request with { Logs = new LogPolicy(16 << 10, 9) });
         await _lab.EndOf(request);

@@ -347,7 +347,8 @@ public sealed class SystemdDriverTests : DriverContract
     public async Task Its_output_is_read_from_the_journal_and_followed()
     {
         var request = Lab.Shell(
-            "i=0; while [ $i -lt 300 ]; do echo out $i; i=$((i+1)); done; echo err >&2; printf 'a\\377b\\n'; echo said > said; while ! [ -e go ]; do sleep 0.02; done; echo last"
+            "i=0; while [ $i -lt 300 ]; do echo out $i; i=$((i+1)); done; echo err >&2; printf 'a\\377b\\n'; "
+                + "echo said > said; while ! [ -e go ]; do sleep 0.02; done; echo last"
         );
         await Lab.StartAsync(request);
         await Lab.Written("said");
@@ -388,7 +389,8 @@ public sealed class SystemdDriverTests : DriverContract
     {
         // journald can only determine the unit of a process that is still running.
         const string longLine =
-            """perl -MSocket -e 'socket(S, PF_UNIX, SOCK_DGRAM, 0); send(S, "MESSAGE=" . "x" x 100000 . "\n", 0, sockaddr_un("/run/systemd/journal/socket")); sleep 100'""";
+            """perl -MSocket -e 'socket(S, PF_UNIX, SOCK_DGRAM, 0); """
+            + """send(S, "MESSAGE=" . "x" x 100000 . "\n", 0, sockaddr_un("/run/systemd/journal/socket")); sleep 100'""";
         var request = Lab.Shell($"echo first; {longLine} & while ! [ -e go ]; do sleep 0.02; done; echo last; wait");
         await Lab.StartAsync(request);
         await DriverLab.Until("the long line is there", () => Lab.Output(request).Length == 2);

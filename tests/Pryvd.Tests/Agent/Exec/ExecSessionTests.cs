@@ -44,7 +44,8 @@ public sealed class ExecSessionTests : IAsyncLifetime
         var client = new FakeClient();
         var running = RunAsync(
             client,
-            "test -t 0 && test -t 1 && test -t 2 && tty < /dev/tty > /dev/null && stty size; trap 'stty size; exit 4' WINCH; trap 'echo interrupted' INT; echo ready; while :; do sleep 0.1; done",
+            "test -t 0 && test -t 1 && test -t 2 && tty < /dev/tty > /dev/null && stty size; trap 'stty size; "
+                + "exit 4' WINCH; trap 'echo interrupted' INT; echo ready; while :; do sleep 0.1; done",
             Small
         );
         await DriverLab.Until("it is ready", () => client.Output.Contains("ready", StringComparison.Ordinal));

@@ -42,7 +42,8 @@ public sealed class ConfigurationLoaderTests : IDisposable
     public async Task A_file_that_lists_routes_follows_healthy_instances()
     {
         const string template =
-            "{% for route in routes %}{{ route.host }}{% for target in route.targets %} {{ target.instance }}={{ target.address }}:{{ target.port }}{% endfor %}{% endfor %}";
+            "{% for route in routes %}{{ route.host }}{% for target in route.targets %} "
+            + "{{ target.instance }}={{ target.address }}:{{ target.port }}{% endfor %}{% endfor %}";
         var core = Run(
             ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with
             {

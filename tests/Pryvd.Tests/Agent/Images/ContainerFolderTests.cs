@@ -44,7 +44,8 @@ public sealed class ContainerFolderTests : IDisposable
     {
         var data = Directory.CreateDirectory(_folder.In("home/data")).FullName;
         Sh.Run(
-            $"cd {data}; mkdir -p a/b $(printf 'x\\377'); touch log a/roots a/b/roots $(printf 'x\\377/y\\376'); chown -R {App}:{App} .; chown 0:7 a/roots a/b/roots x*/y*"
+            $"cd {data}; mkdir -p a/b $(printf 'x\\377'); touch log a/roots a/b/roots $(printf 'x\\377/y\\376'); "
+                + $"chown -R {App}:{App} .; chown 0:7 a/roots a/b/roots x*/y*"
         );
         var before = Owners(data);
 

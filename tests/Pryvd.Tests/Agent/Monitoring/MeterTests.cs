@@ -40,7 +40,8 @@ public sealed class MeterTests
     public void Devices_are_summed_up()
     {
         var devices =
-            "Inter-|   Receive  |  Transmit\n face |bytes packets|bytes packets\n    lo:  900 9 0 0 0 0 0 0 900 9 0 0 0 0 0 0\n  eth0: 1000 1 0 0 0 0 0 0  234 1 0 0 0 0 0 0\n"u8;
+            "Inter-|   Receive  |  Transmit\n face |bytes packets|bytes packets\n"u8
+            + "    lo:  900 9 0 0 0 0 0 0 900 9 0 0 0 0 0 0\n  eth0: 1000 1 0 0 0 0 0 0  234 1 0 0 0 0 0 0\n"u8;
         Assert.Equal(1_234, NetworkMeter.Bytes(devices, name => name != "lo"));
     }
 

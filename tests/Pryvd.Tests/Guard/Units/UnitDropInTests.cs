@@ -17,7 +17,8 @@ public sealed class UnitDropInTests
         };
 
         Assert.Equal(
-            "[Service]\nKillMode=process\nProtectSystem=strict\nExecStop=/bin/a\n[Unit]\nRequiresMountsFor=/srv\n[Service]\nReadWritePaths=\"-/data/b\" \"-/data/100%% \\\"a\\\"\"\n",
+            "[Service]\nKillMode=process\nProtectSystem=strict\nExecStop=/bin/a\n[Unit]\nRequiresMountsFor=/srv\n"
+                + "[Service]\nReadWritePaths=\"-/data/b\" \"-/data/100%% \\\"a\\\"\"\n",
             UnitDropIn.TextOf(request)
         );
         Assert.Equal(("process", true), (UnitDropIn.KillModeOf(request), UnitDropIn.HasStop(request)));

@@ -69,7 +69,8 @@ public sealed class ProjectStartersTests : IDisposable
     {
         Write(
             "etc/crontab",
-            "# cd /srv/wiki && docker compose up -d\n*/5 * * * * root cd /srv/wiki && docker compose up -d\n0 3 * * * root cd /srv/other && docker compose up -d\n"
+            "# cd /srv/wiki && docker compose up -d\n*/5 * * * * root cd /srv/wiki && docker compose up -d\n"
+                + "0 3 * * * root cd /srv/other && docker compose up -d\n"
         );
         Write("var/spool/cron/crontabs/root", "@reboot /opt/start.sh\n");
         Write("opt/start.sh", "#!/bin/sh\ncat /opt/pipe\ncd /srv/wiki\ndocker compose up -d\n");

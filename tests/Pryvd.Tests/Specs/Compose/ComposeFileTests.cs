@@ -99,7 +99,9 @@ public sealed class ComposeFileTests
                 "3: networks: a container uses the network of its node",
                 "9: depends_on: pryvd starts components at the same time",
                 "10: ports: the program listens directly on its node, so it is reached at port 3000, not 8080",
-                "12: DB_PASSWORD: looks like a secret, so it was omitted from the file; set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
+                "12: DB_PASSWORD: looks like a secret, so it was omitted from the file; "
+                    + "set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | "
+                    + "pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
                 "12: db.address: 'db' does not resolve in pryvd; set its address with 'pryvd var set db.address=ADDRESS'",
                 "15: volumes: the data is not copied automatically; docs/import.md explains how to copy the files of a volume (also line 23)",
                 "16: volumes: /etc/wiki.conf is not mounted; list it under 'files' with 'mount: /etc/wiki.conf'",
@@ -188,7 +190,8 @@ public sealed class ComposeFileTests
     [InlineData("entrypoint: ''", "entrypoint: []\n")]
     [InlineData(
         "volumes: ['/var/run/docker.sock:/var/run/docker.sock', '/etc/localtime:/etc/localtime:ro']\nworking_dir: /app\nsysctls: { kernel.msgmax: 1 }",
-        "container:\n  working_dir: /app\n  machine: [/var/run/docker.sock:/var/run/docker.sock, /etc/localtime:/etc/localtime:ro]\n  sysctls: [kernel.msgmax=1]\n"
+        "container:\n  working_dir: /app\n  machine: [/var/run/docker.sock:/var/run/docker.sock, "
+            + "/etc/localtime:/etc/localtime:ro]\n  sysctls: [kernel.msgmax=1]\n"
     )]
     [InlineData("command: []", "")]
     [InlineData("command: |\n  sh -c 'one\n  two'", "command:\n  - sh\n  - -c\n  - |-\n    one\n    two\n")]
@@ -214,7 +217,9 @@ public sealed class ComposeFileTests
     )]
     [InlineData(
         "healthcheck: { test: curl http://WEB/ }",
-        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this line to restart the instance when its health checks fail\n"
+        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\n"
+            + "restart:\n  unhealthy: false  # as in compose; "
+            + "remove this line to restart the instance when its health checks fail\n"
     )]
     [InlineData(
         "labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']",
@@ -325,11 +330,16 @@ public sealed class ComposeFileTests
     public void Every_key_of_the_compose_specification_is_known()
     {
         string[] keys = (
-            "annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent command configs container_name cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime "
-            + "cpu_shares cpus cpuset credential_spec depends_on deploy develop device_cgroup_rules devices dns dns_opt dns_search domainname driver_opts entrypoint env_file environment expose extends "
-            + "external_links extra_hosts gpus group_add healthcheck hostname image init ipc isolation label_file labels links logging mac_address mem_limit mem_reservation mem_swappiness "
-            + "memswap_limit models network_mode networks oom_kill_disable oom_score_adj pid pids_limit platform ports post_start pre_stop privileged profiles provider pull_policy read_only restart "
-            + "runtime scale secrets security_opt shm_size stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits use_api_socket user userns_mode uts volumes volumes_from working_dir"
+            "annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent command configs container_name "
+            + "cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime "
+            + "cpu_shares cpus cpuset credential_spec depends_on deploy develop device_cgroup_rules devices dns dns_opt "
+            + "dns_search domainname driver_opts entrypoint env_file environment expose extends "
+            + "external_links extra_hosts gpus group_add healthcheck hostname image init ipc isolation label_file labels "
+            + "links logging mac_address mem_limit mem_reservation mem_swappiness "
+            + "memswap_limit models network_mode networks oom_kill_disable oom_score_adj pid pids_limit platform ports "
+            + "post_start pre_stop privileged profiles provider pull_policy read_only restart "
+            + "runtime scale secrets security_opt shm_size stdin_open stop_grace_period stop_signal storage_opt sysctls "
+            + "tmpfs tty ulimits use_api_socket user userns_mode uts volumes volumes_from working_dir"
         ).Split(' ');
 
         Assert.All(keys, key =>
@@ -386,7 +396,8 @@ public sealed class ComposeFileTests
         "a.example/api a.example/v1/x b.example/api b.example/v1/x"
     )]
     [InlineData(
-        "traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/api`);traefik.http.routers.a.middlewares=cut;traefik.http.middlewares.cut.stripprefix.prefixes=/api",
+        "traefik.http.routers.a.rule=Host(`a.example`) && "
+            + "PathPrefix(`/api`);traefik.http.routers.a.middlewares=cut;traefik.http.middlewares.cut.stripprefix.prefixes=/api",
         ""
     )]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`) && !Path(`/admin`)", "")]
@@ -464,7 +475,9 @@ public sealed class ComposeFileTests
 
     // Adds 'restart: always' by default, because a service without it may become run-once, which is tested separately.
     private static string Service(string settings) =>
-        $"services:\n  web:\n    image: x\n    {(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}\n";
+        "services:\n  web:\n    image: x\n    "
+        + (settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")
+        + $"{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}\n";
 
     private static bool IsPrefix(string expected, string text) => text.StartsWith(expected, StringComparison.Ordinal);
 

@@ -162,7 +162,8 @@ public sealed class ComposeProjectTests
     [Theory]
     [InlineData(
         "ports: ['3000', '8000-8001:80-81']",
-        "ports:\n  web-3000: { part: web, port: 3000, public: true }\n  web-80: { part: web, port: 80, node: 8000 }\n  web-81: { part: web, port: 81, node: 8001 }\n"
+        "ports:\n  web-3000: { part: web, port: 3000, public: true }\n  web-80: { part: web, port: 80, node: 8000 }\n"
+            + "  web-81: { part: web, port: 81, node: 8001 }\n"
     )]
     [InlineData("ports: ['53:53', '53:53/udp']", "ports:\n  web: { part: web, port: 53, node: 53, protocol: both }\n")]
     [InlineData(
@@ -197,7 +198,8 @@ public sealed class ComposeProjectTests
     )]
     [InlineData(
         "stop_signal: '15'\nstop_grace_period: 2h\nhealthcheck: { test: a, interval: 24h, retries: 1000, timeout: 0s }",
-        "checks:\n  - command: [/bin/sh, -c, a]\n    every: 24h\n    timeout: 30s\n    failures: 1000\nrestart:\n  unhealthy: false\nstop:\n  signal: SIGTERM\n  grace: 2h\n"
+        "checks:\n  - command: [/bin/sh, -c, a]\n    every: 24h\n    timeout: 30s\n    failures: 1000\nrestart:\n"
+            + "  unhealthy: false\nstop:\n  signal: SIGTERM\n  grace: 2h\n"
     )]
     [InlineData("links: ['other:db']\nprofiles: ['']", "after: { other: running }\n")]
     [InlineData("environment: { P: \"${COMPOSE_PROJECT_NAME}\" }", "environment:\n  P: mywiki\n")]
@@ -243,7 +245,8 @@ public sealed class ComposeProjectTests
     [InlineData("volumes: [{ type: tmpfs, target: /run }]\ntmpfs: /tmp", "container:\n  tmpfs: [/tmp, /run]\n")]
     [InlineData(
         "volumes: ['./conf:/conf:ro']",
-        "files:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /conf/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /conf/run.sh\n    mode: 0755\n"
+        "files:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /conf/a.conf\n    mode: 0644\n"
+            + "  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /conf/run.sh\n    mode: 0755\n"
     )]
     [InlineData(
         "volumes: [{ type: bind, source: /srv/My Wiki/nginx.conf, target: /etc/nginx.conf, read_only: true }]",
@@ -254,8 +257,10 @@ public sealed class ComposeProjectTests
         "container:\n  extra_hosts: [host.docker.internal:host-gateway]\n  devices: [/dev/dri]\n  cap_add: [NET_ADMIN]\n  privileged: true\n"
     )]
     [InlineData(
-        "sysctls: { net.core.somaxconn: 1024 }\nulimits: { nproc: 65535 }\nworking_dir: /app\nhostname: mail\nread_only: true\nsecurity_opt: ['no-new-privileges:true']",
-        "names: [mail]\ncontainer:\n  working_dir: /app\n  hostname: mail\n  ulimits: [nproc=65535]\n  sysctls: [net.core.somaxconn=1024]\n  security_opt: [no-new-privileges:true]\n  read_only: true\n"
+        "sysctls: { net.core.somaxconn: 1024 }\nulimits: { nproc: 65535 }\nworking_dir: /app\nhostname: mail\n"
+            + "read_only: true\nsecurity_opt: ['no-new-privileges:true']",
+        "names: [mail]\ncontainer:\n  working_dir: /app\n  hostname: mail\n  ulimits: [nproc=65535]\n"
+            + "  sysctls: [net.core.somaxconn=1024]\n  security_opt: [no-new-privileges:true]\n  read_only: true\n"
     )]
     [InlineData(
         "deploy: { resources: { limits: { memory: 1g }, reservations: { devices: [{ driver: nvidia, count: all, capabilities: [gpu] }] } } }",
@@ -395,7 +400,8 @@ public sealed class ComposeProjectTests
     public void What_one_service_writes_another_can_read()
     {
         var yaml = Import(
-            "services: { app: { image: x, volumes: ['./up:/up', '/srv/photos:/photos'] }, web: { image: x, volumes: ['./up:/srv/up:ro', '/srv/photos:/srv/photos:ro'] } }"
+            "services: { app: { image: x, volumes: ['./up:/up', '/srv/photos:/photos'] }, web: { image: x, volumes: "
+                + "['./up:/srv/up:ro', '/srv/photos:/srv/photos:ro'] } }"
         ).Yaml;
 
         Assert.Contains("data: { up: /up, srv-photos: /photos }", yaml, StringComparison.Ordinal);

@@ -22,7 +22,8 @@ public sealed class ComposeRulesTests
             var project = new RandomProject(seed);
             var imported = ComposeProject.Import("compose.yaml", project.Files["compose.yaml"], project.ComposeContext);
             var why =
-                $"seed {seed}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}\n===\n{imported.Fault}{imported.Yaml}\n{string.Join('\n', imported.Notes)}";
+                $"seed {seed}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}\n===\n"
+                + $"{imported.Fault}{imported.Yaml}\n{string.Join('\n', imported.Notes)}";
             var spec = Spec(imported, why);
 
             Assert.True(
@@ -162,7 +163,9 @@ public sealed class ComposeRulesTests
     private static string Port(JsonElement port)
     {
         var protocol = port.GetProperty("protocol").GetString();
-        return $"{(port.TryGetProperty("host_ip", out var address) ? $"{address.GetString()}:" : "")}{port.GetProperty("published").GetString()}:{port.GetProperty("target").GetInt32()}{(protocol == "udp" ? "/udp" : "")}";
+        var host = port.TryGetProperty("host_ip", out var address) ? $"{address.GetString()}:" : "";
+        var suffix = protocol == "udp" ? "/udp" : "";
+        return $"{host}{port.GetProperty("published").GetString()}:{port.GetProperty("target").GetInt32()}{suffix}";
     }
 
     private static string Lines(IEnumerable<KeyValuePair<string, string>> items) =>

@@ -223,7 +223,8 @@ public sealed class ProjectEditTests
     private sealed record Project(IReadOnlyList<ModelService> Services, IReadOnlyDictionary<string, string> Names)
     {
         public string Yaml =>
-            $"services:\n{string.Concat(Services.Select(Format))}volumes: {{ {string.Join(", ", Names.Select(name => $"{name.Key}: {{ name: {name.Value} }}"))} }}";
+            $"services:\n{string.Concat(Services.Select(Format))}volumes: "
+            + $"{{ {string.Join(", ", Names.Select(name => $"{name.Key}: {{ name: {name.Value} }}"))} }}";
 
         private static string Format(ModelService service) =>
             $"  {service.Name}: {{ image: 'x:{service.Image}', volumes: [{string.Join(", ", service.Mounts.Select(Format))}] }}\n";

@@ -51,7 +51,7 @@ public sealed class ProjectFoldersTests
     private static ComponentSpec Spec(string services, bool isNamed = false)
     {
         var yaml = isNamed
-            ? $"component: x\nhome: move\nparts:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, data: {{ {string.Join(", ", service.Select(volume => volume.Replace(":", ": ", StringComparison.Ordinal)))} }} }}\n"))}"
+            ? "component: x\nhome: move\nparts:\n" + string.Concat(Each(services).Select(PartLine))
             : Import(services, []).Yaml;
         var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([new SpecFile("", yaml, new Dictionary<string, ArtifactInfo> { ["x"] = image })]);
@@ -62,9 +62,18 @@ public sealed class ProjectFoldersTests
     private static ImportedProject Import(string services, IReadOnlyList<ComponentSpec> versions) =>
         ComposeProject.Import(
             "compose.yaml",
-            $"services:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, volumes: [{string.Join(", ", service.Select(volume => $"'{volume}'"))}] }}\n"))}",
+            "services:\n" + string.Concat(Each(services).Select(ServiceLine)),
             new ComposeEnvironment(_ => null, _ => null, _ => false) { Folder = "/srv/x", Versions = versions }
         );
+
+    private static string PartLine(IGrouping<string, string> service)
+    {
+        var data = string.Join(", ", service.Select(volume => volume.Replace(":", ": ", StringComparison.Ordinal)));
+        return $"  {service.Key}: {{ image: x, data: {{ {data} }} }}\n";
+    }
+
+    private static string ServiceLine(IGrouping<string, string> service) =>
+        $"  {service.Key}: {{ image: x, volumes: [{string.Join(", ", service.Select(volume => $"'{volume}'"))}] }}\n";
 
     private static IEnumerable<IGrouping<string, string>> Each(string services) =>
         services.Split(", ").Select(service => service.Split(' ')).GroupBy(service => service[0], service => service[1]);

@@ -263,7 +263,8 @@ public sealed class SecretsOfProjectsTests
         File.WriteAllText(folder.In("read.json"), text);
         var project = ComposeProject.Import(
             "compose.yaml",
-            "services:\n  web:\n    image: traefik\n    volumes: ['./acme.json:/acme.json', './read.json:/etc/read.json:ro']\n    configs: [acme]\nconfigs: { acme: { file: ./acme.json } }\n",
+            "services:\n  web:\n    image: traefik\n    volumes: ['./acme.json:/acme.json', "
+                + "'./read.json:/etc/read.json:ro']\n    configs: [acme]\nconfigs: { acme: { file: ./acme.json } }\n",
             ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In("."))
         );
 
@@ -284,12 +285,15 @@ public sealed class SecretsOfProjectsTests
     [InlineData("command: 'echo Your password: please ask the office. Tokens: 3, key: value, http://a:80/x@y'")]
     [InlineData("command: [sh, -c, 'echo the request was invalid or empty']")]
     [InlineData(
-        "environment: { ADMIN_URL: 'https://postgres.example.com:8443/login?next=a@b', PARTITION: 'key=value;user=postgres', MYSQL_RANDOM_ROOT_PASSWORD: 'yes' }"
+        "environment: { ADMIN_URL: 'https://postgres.example.com:8443/login?next=a@b', PARTITION: "
+            + "'key=value;user=postgres', MYSQL_RANDOM_ROOT_PASSWORD: 'yes' }"
     )]
     public void Ordinary_text_stays_as_it_is(string settings)
     {
         var project = Import(
-            $"services:\n  web:\n    image: x\n    restart: always\n    {settings}\n  db: {{ image: 'postgres:16', restart: always, environment: {{ POSTGRES_PASSWORD: postgres, API_KEY: invalid }} }}\n"
+            $"services:\n  web:\n    image: x\n    restart: always\n    {settings}\n"
+                + $"  db: {{ image: 'postgres:16', restart: always, environment: {{ POSTGRES_PASSWORD: postgres, API_KEY: "
+                + $"invalid }} }}\n"
         );
 
         Assert.Equal(["POSTGRES_PASSWORD", "API_KEY"], project.Secrets.Keys);

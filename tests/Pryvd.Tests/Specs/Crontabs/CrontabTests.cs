@@ -80,7 +80,8 @@ public sealed class CrontabTests
     )]
     [InlineData(
         "0 3 * * * mail%Hello%you",
-        "component: mail\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand:\n  - /bin/sh\n  - -c\n  - |-\n    cd\n    {\n    mail\n    } <<'END'\n    Hello\n    you\n    END\n"
+        "component: mail\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand:\n  - /bin/sh\n  - -c\n  - |-\n"
+            + "    cd\n    {\n    mail\n    } <<'END'\n    Hello\n    you\n    END\n"
     )]
     public void A_line_runs_as_cron_runs_it(string line, string written)
     {

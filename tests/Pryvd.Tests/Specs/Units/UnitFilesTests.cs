@@ -105,7 +105,8 @@ public sealed class UnitFilesTests
     [InlineData("ExecStart=:/bin/app $$a ${B}", "command: [/bin/app, \"$$a\", \"$${B}\"]\n")]
     [InlineData(
         "ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"",
-        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # the variable's value is also copied into 'command'\n"
+        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n"
+            + "  OPTS: \"--name 'a b' -x\"  # the variable's value is also copied into 'command'\n"
     )]
     [InlineData(
         "ExecStart=/bin/app\nLimitNOFILE=65536\nUMask=0027",
@@ -281,7 +282,9 @@ public sealed class UnitFilesTests
     {
         var imported = Import(
             "standard input",
-            "\ufeff# /lib/systemd/system/app@.service\r\n[Service]\r\nExecStart=/bin/app %i\r\n\r\n# /etc/systemd/system/app@.service.d/override.conf\r\n[Service]\r\nRestart=always\r\nNice=5\r\nSlice=a.slice\r\nRestartSteps=2\r\n"
+            "\ufeff# /lib/systemd/system/app@.service\r\n[Service]\r\nExecStart=/bin/app %i\r\n\r\n"
+                + "# /etc/systemd/system/app@.service.d/override.conf\r\n[Service]\r\nRestart=always\r\nNice=5\r\n"
+                + "Slice=a.slice\r\nRestartSteps=2\r\n"
         );
 
         Assert.StartsWith(

@@ -39,7 +39,8 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         cd "$1"
         if [ "$3" != all ]; then
           comm -z -3 "$2/before" "$2/now" | sed -z 's/^\t//' >"$2/changed"
-          cut -z -d ' ' -f 1 "$2/changed" | sort -z -u | join -z -t ' ' - "$2/now" | cat - "$2/changed" | cut -z -d ' ' -f 3- | cat - "$2/more" | sort -z -u >"$2/names"
+          cut -z -d ' ' -f 1 "$2/changed" | sort -z -u | join -z -t ' ' - "$2/now" | cat - "$2/changed" |
+            cut -z -d ' ' -f 3- | cat - "$2/more" | sort -z -u >"$2/names"
         else
           cp "$2/here" "$2/names"
         fi

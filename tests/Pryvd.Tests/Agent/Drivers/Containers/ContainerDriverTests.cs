@@ -309,7 +309,9 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
                 0,
                 await RunAsync(
                     request,
-                    $"while read -r name value; do case $name in {confined}) own=$value; esac; done </proc/self/status; while read -r name value; do case $name in {confined}) [ \"$own\" = \"$value\" ] && exit 0; esac; done </proc/1/status; exit 1"
+                    $"while read -r name value; do case $name in {confined}) own=$value; esac; done </proc/self/status; "
+                        + $"while read -r name value; do case $name in {confined}) [ \"$own\" = \"$value\" ] && exit 0; esac; "
+                        + "done </proc/1/status; exit 1"
                 )
             );
         }

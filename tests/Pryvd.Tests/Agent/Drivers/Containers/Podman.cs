@@ -7,7 +7,8 @@ internal sealed class Podman : ContainerEngine
 {
     // Uses ulimits that build machines allow for containers, and a runtime that supports their cgroups.
     private const string Configuration =
-        "[containers]\ndefault_ulimits = [\"nofile=1000:1000\", \"nproc=1000:1000\"]\n[engine]\nruntime = \"runc\"\ncgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\nexit_command_delay = 5\n";
+        "[containers]\ndefault_ulimits = [\"nofile=1000:1000\", \"nproc=1000:1000\"]\n[engine]\nruntime = \"runc\"\n"
+        + "cgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\nexit_command_delay = 5\n";
     private const string Executable = "/usr/bin/podman";
     private static readonly string[] Runtimes = ["/usr/bin/runc", "/usr/sbin/runc"];
 
@@ -16,7 +17,8 @@ internal sealed class Podman : ContainerEngine
     {
         File.WriteAllText(
             Path.Combine(Folder, "containers.conf"),
-            $"{Configuration}[network]\nnetwork_config_dir = \"{Folder}/networks\"\n{(isIsolated ? $"default_subnet_pools = [{{\"base\" = \"{Ranges}\", \"size\" = {RangeBits}}}]" : "")}\n"
+            $"{Configuration}[network]\nnetwork_config_dir = \"{Folder}/networks\"\n"
+                + $"{(isIsolated ? $"default_subnet_pools = [{{\"base\" = \"{Ranges}\", \"size\" = {RangeBits}}}]" : "")}\n"
         );
         File.WriteAllText(Registries, registry is null ? "" : $"[[registry]]\nlocation = \"{registry}\"\ninsecure = true\n");
     }

@@ -25,7 +25,9 @@ public static class TinyImage
         var layer = Layer(ballast);
         var architecture = processor ?? (RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64");
         var configJson = Encoding.UTF8.GetBytes(
-            $$$"""{"architecture":"{{{architecture}}}","os":"linux","config":{"Env":["PATH=/bin","FROM_IMAGE=yes"],"Cmd":["sleep","1000"]{{{config}}}},"rootfs":{"type":"layers","diff_ids":["sha256:{{{Hash(layer)}}}"]},"history":[{"created_by":"test"}]}"""
+            $$$"""{"architecture":"{{{architecture}}}","os":"linux","config":{"Env":"""
+                + $$$"""["PATH=/bin","FROM_IMAGE=yes"],"Cmd":["sleep","1000"]{{{config}}}},"rootfs":"""
+                + $$$"""{"type":"layers","diff_ids":["sha256:{{{Hash(layer)}}}"]},"history":[{"created_by":"test"}]}"""
         );
         using var file = File.Create(path);
         using var archive = new TarWriter(file, TarEntryFormat.Ustar);

@@ -22,8 +22,10 @@ public sealed class TinyRegistry : IDisposable
     {
         _login = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}";
         var files = Files(archive);
+        var config = Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json");
+        var layer = Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar");
         _manifest = Encoding.UTF8.GetBytes(
-            $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json")}},"layers":[{{Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar")}}]}"""
+            $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{config}},"layers":[{{layer}}]}"""
         );
         Address = $"127.0.0.1:{FreePort()}";
         _listener.Prefixes.Add($"http://{Address}/");
