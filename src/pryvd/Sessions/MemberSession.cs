@@ -158,7 +158,10 @@ public sealed class MemberSession : ClusterSession
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(stop);
 
         // Query the peers while the state is being loaded.
-        var checking = StartCheck.RunAsync(log.Identity, MembersOf(log), context, cancellation.Token);
+        var configuration = NewestConfiguration(log);
+        var isOnlyVoter =
+            !configuration.IsJoint && configuration.Voters.Select(voter => voter.Id).SequenceEqual([log.Identity.Member]);
+        var checking = StartCheck.RunAsync(log.Identity, configuration.All, context, cancellation.Token, isOnlyVoter);
         try
         {
             store = await context.OpenStateAsync();
@@ -259,8 +262,8 @@ public sealed class MemberSession : ClusterSession
         _log.Dispose();
     }
 
-    private static IEnumerable<Member> MembersOf(DurableLog log) =>
-        ConfigurationCodec.Decode(log.Configurations.Count > 0 ? log.Configurations[^1].Data : log.Base.Configuration).All;
+    private static Configuration NewestConfiguration(DurableLog log) =>
+        ConfigurationCodec.Decode(log.Configurations.Count > 0 ? log.Configurations[^1].Data : log.Base.Configuration);
 
     /// <summary>Converts the cluster's timing settings to replica options.</summary>
     public static ReplicaOptions OptionsOf(int heartbeatMs, int electionMs) =>

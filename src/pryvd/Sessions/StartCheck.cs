@@ -20,6 +20,9 @@ internal static class StartCheck
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The only voter waits longer for answers, because it elects itself and is not checked again.</summary>
+    private static readonly TimeSpan OnlyVoterQueryTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>Timeout for checking the peers' versions at the first start after an upgrade.</summary>
     private static readonly TimeSpan VersionCheckTimeout = TimeSpan.FromSeconds(2);
 
@@ -36,6 +39,9 @@ internal static class StartCheck
     /// The last known Raft members, including this node with its previous address. The sequence is enumerated before this method
     /// returns.
     /// </param>
+    /// <param name="isOnlyVoter">
+    /// Whether no entry can be committed without this node. The commit index of a peer then proves what this node acknowledged.
+    /// </param>
     /// <returns>
     /// The highest log index that this member ever acknowledged. If the disk is outdated, returns the maximum index instead. The
     /// disk is outdated if it stores a lower start count or uptime than peers have seen.
@@ -45,7 +51,8 @@ internal static class StartCheck
         LogIdentity own,
         IEnumerable<Member> known,
         SessionContext context,
-        CancellationToken stop
+        CancellationToken stop,
+        bool isOnlyVoter = false
     )
     {
         var members = known
@@ -54,7 +61,7 @@ internal static class StartCheck
             .DistinctBy(member => member.Node)
             .Take(Configuration.MaxMembers + 1)
             .ToList();
-        return Task.Run(() => CheckWithPeersAsync(own, members, context, stop), stop);
+        return Task.Run(() => CheckWithPeersAsync(own, members, isOnlyVoter, context, stop), stop);
     }
 
     /// <summary>Returns the error message for a member from before the cluster's last recovery.</summary>
@@ -135,6 +142,7 @@ internal static class StartCheck
     private static async Task<LogIndex> CheckWithPeersAsync(
         LogIdentity own,
         IReadOnlyList<Member> members,
+        bool isOnlyVoter,
         SessionContext context,
         CancellationToken stop
     )
@@ -147,11 +155,12 @@ internal static class StartCheck
         }
 
         var question = PeerProtocol.StartOf(own, context.RunId, context.Own.Current);
+        var timeout = isOnlyVoter ? OnlyVoterQueryTimeout : QueryTimeout;
         var answers = (
             await Task.WhenAll(
                 members
                     .Where(member => member.Node != self)
-                    .Select(member => QueryPeerAsync(channels, question, member.Node, member.Address, stop))
+                    .Select(member => QueryPeerAsync(channels, question, member.Node, member.Address, stop, timeout))
             )
         )
             .OfType<LinkAnswer>()
@@ -174,11 +183,14 @@ internal static class StartCheck
             throw new SessionException(OldEpochMessage(own.Epoch, newest, context));
         }
 
-        return answers.Exists(answer =>
-            answer.Start?.Starts > context.Counters.Starts || answer.Start?.Hours > context.Counters.Hours
-        )
-            ? new LogIndex(long.MaxValue)
-            : new LogIndex(answers.Select(answer => answer.Start?.Acknowledged ?? 0).Append(0).Max());
+        var starts = answers.Select(answer => answer.Start).OfType<StartAnswer>().ToList();
+        if (starts.Exists(start => start.Starts > context.Counters.Starts || start.Hours > context.Counters.Hours))
+        {
+            return new LogIndex(long.MaxValue);
+        }
+
+        var commits = starts.Where(start => isOnlyVoter && start.Epoch == own.Epoch.Value).Select(start => start.Commit);
+        return new LogIndex(starts.Select(start => start.Acknowledged).Concat(commits).Append(0).Max());
     }
 
     /// <summary>Checks the versions of the peers.</summary>

@@ -53,4 +53,32 @@ public sealed class OldVoterTests
         );
         await cluster.WaitForSameStateAsync();
     }
+
+    [Fact]
+    public async Task The_only_voter_does_not_lead_with_an_image_that_was_taken_since_its_last_start()
+    {
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        var (voter, other) = (cluster[0], await cluster.JoinAsync("auto"));
+        var (folder, image) = (voter.Host.Folder.Path, $"{voter.Host.Folder.Path}.image");
+        await voter.StopAsync();
+        using (var copy = System.Diagnostics.Process.Start("cp", ["-a", folder, image]))
+        {
+            await copy.WaitForExitAsync();
+        }
+
+        await voter.StartAsync();
+        Assert.Equal(NodePhase.Running, voter.Host.Phase);
+        await cluster.WaitForSameStateAsync();
+        await voter.StopAsync();
+        var starts = StartCount.Read(voter.Host.Folder).Starts;
+        Directory.Delete(folder, recursive: true);
+        Directory.Move(image, folder);
+
+        // An image of a running machine has the current start count, so only the log shows that it is old.
+        StartCount.Write(voter.Host.Folder, starts, 0);
+        await voter.StartAsync();
+
+        Assert.Equal(NodePhase.Joining, voter.Host.Phase);
+        Assert.Equal(NodePhase.Running, other.Host.Phase);
+    }
 }
