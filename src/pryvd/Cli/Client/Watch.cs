@@ -16,6 +16,9 @@ internal sealed class Watch(Call call, bool isQuiet = false)
 {
     private static readonly TimeSpan RejectionWindow = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>After an interruption, a slow rejection must not be reported as the daemon's return.</summary>
+    private static readonly TimeSpan RetryRejectionWindow = TimeSpan.FromSeconds(1);
+
     private readonly Deadline? _deadline = call.ExplicitTimeout is { } explicitTimeout ? Deadline.In(explicitTimeout) : null;
     private long? _disconnectedSince;
     private RpcException? _lastFailure;
@@ -78,7 +81,8 @@ internal sealed class Watch(Call call, bool isQuiet = false)
     private async Task WaitForStart(Task first, Task headers)
     {
         await headers;
-        await Task.WhenAny(first, Task.Delay(RejectionWindow, call.Terminal.Clock, call.Stop));
+        var window = _disconnectedSince is null ? RejectionWindow : RetryRejectionWindow;
+        await Task.WhenAny(first, Task.Delay(window, call.Terminal.Clock, call.Stop));
         if (!first.IsFaulted)
         {
             OnConnected();

@@ -29,6 +29,9 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     /// </summary>
     private const int IdleFactor = 50;
 
+    /// <summary>Limits that pause, because a scan also takes long when the machine stalls.</summary>
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(15);
+
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>How often a dead man's switch is called and the current alerts are sent to Alertmanager.</summary>
@@ -53,7 +56,9 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         {
             var moved = session.LeaderMoved;
             await TryAsync(() => RoundAsync(sender));
-            var delay = TimeSpan.FromTicks(Math.Max(PollInterval.Ticks, IdleFactor * _lastScanDuration.Ticks));
+            var delay = TimeSpan.FromTicks(
+                Math.Clamp(IdleFactor * _lastScanDuration.Ticks, PollInterval.Ticks, MaxPollInterval.Ticks)
+            );
             await Task.WhenAny([
                 session.Ended,
                 session.IsElected ? Task.Delay(delay) : moved,
