@@ -136,7 +136,7 @@ internal static class NodeStatus
             return BackupSchedule.Summary(state, all);
         }
 
-        return all.Count > 1 ? "NONE; 'pryvd backup setup PLACE' enables nightly backups" : "";
+        return all.Count > 1 ? "NONE; 'pryvd backup setup LOCATION' enables nightly backups" : "";
     }
 
     private static IEnumerable<Model.Node> Members(ClusterState state, ClusterSession session) =>

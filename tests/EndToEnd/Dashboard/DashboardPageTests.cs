@@ -201,7 +201,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await ShowsAsync(page, "Other host names");
             await HoldsAsync(
                 page,
-                @"/talker\.example\s+talker\/0\s+[\d.]+\/s\s+no errors, [\d.]+ K?B\/s, half within 1\d ms/.test(document.body.innerText)"
+                @"/talker\.example\s+talker\/0\s+[\d.]+\/s\s+no errors, [\d.]+ K?B\/s, median 1\d ms/.test(document.body.innerText)"
             );
         });
 

@@ -19,11 +19,11 @@ public sealed class StatusPageTests
             term      4, epoch 1, cluster version 1
             index     118 applied of 120 committed, 2 to go
 
-                MEMBER   ROLE      STATE   ADDRESS         HEARD       BEHIND   DATACENTER
+                MEMBER   ROLE      STATE   ADDRESS         LAST SEEN   BEHIND   DATACENTER
                 n1       voter     ready   10.0.0.1:7411   ?           ?        a
             *   n2       voter     ready   10.0.0.2:7411   -           0        a
                 n3       learner   ready   10.0.0.3:7411   40 ms ago   20       -
-            * leader; the HEARD and BEHIND columns are available only on the leader
+            * leader; the LAST SEEN and BEHIND columns are available only on the leader
 
             timing    heartbeat 50 ms, election 300 to 600 ms
             measured  round trip p99 2 ms, flush p99 30 ms

@@ -48,11 +48,11 @@ public sealed class TextTableTests
             INSTANCE    NODE                  STATE    SINCE                VERSION
             registry/0  node-in-frankfurt-17  healthy  2023-11-14 22:13:20  3
                 PORTS: admin=31001,http=31000
-                WHY HERE: placed on node-in-frankfurt-17: it has the fewest instances of the
-                component, and the datacenter has the fewest of them
+                PLACEMENT: placed on node-in-frankfurt-17: it has the fewest instances of
+                the component, and the datacenter has the fewest of them
             registry/1                        pending                       0
-                WHY HERE: it has no node; 'pryvd component explain registry/1' shows what it
-                is waiting for
+                PLACEMENT: it has no node; 'pryvd component explain registry/1' shows what
+                it is waiting for
 
             """,
             run.Out.ToString()

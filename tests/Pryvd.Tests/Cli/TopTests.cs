@@ -26,7 +26,7 @@ public sealed class TopTests
             prod  n2 leads  nodes: 2  instances: 1 of 2 healthy
 
             ALERTS
-            WHAT     STATE        WHY
+            NAME     STATE        REASON
             n2       dead
             core/1   crash_loop   exit code 1
 

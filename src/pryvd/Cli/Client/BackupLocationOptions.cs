@@ -28,7 +28,7 @@ internal sealed class BackupLocationOptions
         new("--place")
         {
             Description = $"Backup location; use it when no cluster is available ({LocationVariable})",
-            HelpName = "PLACE",
+            HelpName = "LOCATION",
         };
 
     public Option<string> KeyFile { get; } =

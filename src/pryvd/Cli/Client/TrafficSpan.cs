@@ -20,7 +20,7 @@ internal static class TrafficSpan
             .Where(host => host.Requests > 0)
             .OrderByDescending(host => host.Requests)
             .ToList();
-        var table = new TextTable("HOST", "REQUESTS", "5XX", "HALF WITHIN", "95 % WITHIN", "99 % WITHIN", "SLOWEST");
+        var table = new TextTable("HOST", "REQUESTS", "5XX", "P50", "P95", "P99", "MAX");
         foreach (var host in hosts)
         {
             table.Row(

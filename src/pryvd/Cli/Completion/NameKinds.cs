@@ -29,7 +29,7 @@ internal static class NameKinds
     public static string Classify(string verb, string symbol, string? placeholder) =>
         (placeholder, verb, symbol) switch
         {
-            ("FILE" or "PATH" or "DIR" or "PLACE", _, _) => Files,
+            ("FILE" or "PATH" or "DIR" or "LOCATION", _, _) => Files,
             ("COMPONENT" or "COMPONENT=COUNT" or "C", _, _) => Components,
             ("INSTANCE", _, _) => Instances,
             ("TARGET" or "WHAT", _, _) => Targets,

@@ -152,7 +152,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         Line("");
-        var table = new TextTable("", "MEMBER", "ROLE", "STATE", "ADDRESS", "HEARD", "BEHIND", "DATACENTER");
+        var table = new TextTable("", "MEMBER", "ROLE", "STATE", "ADDRESS", "LAST SEEN", "BEHIND", "DATACENTER");
         foreach (var member in status.Members)
         {
             // Without a quorum the cluster cannot record state changes, so the recorded state of an unreachable member is
@@ -171,7 +171,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         table.Print(terminal);
-        Line("* leader; the HEARD and BEHIND columns are available only on the leader");
+        Line("* leader; the LAST SEEN and BEHIND columns are available only on the leader");
     }
 
     private static string LastContact(Member member) =>

@@ -95,7 +95,7 @@ internal sealed class TopPage(Terminal terminal)
         ];
         Section(
             rows.Count > MaxAlerts ? $"ALERTS, {MaxAlerts} of {rows.Count}" : "ALERTS",
-            new TextTable("WHAT", "STATE", "WHY"),
+            new TextTable("NAME", "STATE", "REASON"),
             [.. rows.Take(MaxAlerts)],
             (table, row) => table.Row(row)
         );

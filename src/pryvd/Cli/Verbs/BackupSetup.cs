@@ -25,7 +25,7 @@ internal static class BackupSetup
 
     public static Verb Create(GlobalOptions globals)
     {
-        var location = new Argument<string?>("PLACE")
+        var location = new Argument<string?>("LOCATION")
         {
             Description =
                 "A folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository [default: the current location]",
@@ -47,7 +47,7 @@ internal static class BackupSetup
         var rate = new Option<string>("--rate") { Description = "Bandwidth limit in bytes per second", HelpName = "SIZE" };
         var keyFile = new Option<string>("--key-file")
         {
-            Description = "File with the key of the existing backups at PLACE; - for standard input",
+            Description = "File with the key of the existing backups at LOCATION; - for standard input",
             HelpName = "FILE",
         };
         var credentials = new Option<string[]>("--env")

@@ -68,6 +68,6 @@ internal static class ClusterCreate
             yield return "  Only this key unlocks the cluster's secrets if all voters are lost. Keep a copy in a safe place.";
         }
 
-        yield return "Next: 'pryvd https enable EMAIL', 'pryvd component apply compose.yaml' and 'pryvd backup setup PLACE'.";
+        yield return "Next: 'pryvd https enable EMAIL', 'pryvd component apply compose.yaml' and 'pryvd backup setup LOCATION'.";
     }
 }

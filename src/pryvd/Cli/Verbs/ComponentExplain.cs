@@ -84,7 +84,7 @@ internal static class ComponentExplain
 
     private static void Nodes(Call call, ExplainInstanceReply reply)
     {
-        var table = new TextTable("NODE", "TAKEN", "POSSIBLE", "SCORE", "WHY");
+        var table = new TextTable("NODE", "CHOSEN", "ELIGIBLE", "SCORE", "REASON");
         foreach (var node in reply.Nodes)
         {
             table.Row(

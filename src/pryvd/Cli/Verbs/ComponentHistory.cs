@@ -30,7 +30,7 @@ internal static class ComponentHistory
         }.WithAction(globals, async call =>
         {
             var history = await Versions.Read(call, call.Value(name), call.Mode(stale));
-            var table = new TextTable("VERSION", "CHANGED", "BY", "FATE", "DIFFERS", "WHY");
+            var table = new TextTable("VERSION", "CHANGED", "BY", "RESULT", "CHANGES", "REASON");
             foreach (var item in history.Versions)
             {
                 var outcome = item.Fate;

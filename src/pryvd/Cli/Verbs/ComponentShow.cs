@@ -56,8 +56,8 @@ internal static class ComponentShow
                 "MEMORY",
                 "PORTS",
                 "DETAIL",
-                "LAST END",
-                "WHY HERE"
+                "LAST EXIT",
+                "PLACEMENT"
             );
             foreach (var instance in component.Instances)
             {
@@ -113,7 +113,7 @@ internal static class ComponentShow
             return;
         }
 
-        var table = new TextTable("STANDBY OF", "ON", "AGE", "STOOD STILL FOR", "PROBLEM");
+        var table = new TextTable("STANDBY OF", "ON", "AGE", "PAUSE", "PROBLEM");
         foreach (var instance in withStandby)
         {
             var (standby, now) = (instance.Standby, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds());

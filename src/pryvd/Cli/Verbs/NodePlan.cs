@@ -18,7 +18,7 @@ internal static class NodePlan
             var reply = await call.Read(options =>
                 call.Daemon.Components.PlanInstanceMovesAsync(new PlanInstanceMovesRequest(), options)
             );
-            var table = new TextTable("INSTANCE", "FROM", "TO", "WHY");
+            var table = new TextTable("INSTANCE", "FROM", "TO", "REASON");
             reply.Moves.ToList().ForEach(move => table.Row(move.Instance, move.From, move.To, move.Reason));
             var json = new JsonObject
             {

@@ -15,7 +15,7 @@ internal static class NotifyList
         ).WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Receivers.ListReceiversAsync(new ListReceiversRequest(), options));
-            var table = new TextTable("NAME", "FORM", "TO", "ONLY", "LAST MESSAGE", "PROBLEM");
+            var table = new TextTable("NAME", "TYPE", "TO", "FILTER", "LAST MESSAGE", "PROBLEM");
             foreach (var receiver in reply.Receivers)
             {
                 table.Row(

@@ -45,7 +45,7 @@ internal static class TrafficVerb
             }
 
             var reply = await call.Read(options => call.Daemon.Routes.GetTrafficAsync(new GetTrafficRequest(), options));
-            var table = new TextTable("HOST", "INSTANCE", "REQUESTS/S", "5XX/S", "KB/S", "HALF WITHIN", "99 % WITHIN", "PROXY");
+            var table = new TextTable("HOST", "INSTANCE", "REQUESTS/S", "5XX/S", "KB/S", "P50", "P99", "PROXY");
             foreach (var item in reply.Traffic)
             {
                 table.Row(

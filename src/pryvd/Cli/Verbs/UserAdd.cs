@@ -27,7 +27,7 @@ internal static class UserAdd
             Description =
                 "Location where the user's data must stay: a datacenter, or a tag value if the component's 'stays_in' "
                 + "names a tag",
-            HelpName = "PLACE",
+            HelpName = "DATACENTER",
         };
         var tags = Flags.Tags();
         tags.Description =

@@ -16,7 +16,7 @@ internal static class UserPlan
         ).WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Users.PlanUserMovesAsync(new PlanUserMovesRequest(), options));
-            var table = new TextTable("FROM", "TO", "WHY");
+            var table = new TextTable("FROM", "TO", "REASON");
             reply.Moves.ToList().ForEach(move => table.Row(move.From, move.To, move.Reason));
             var json = new JsonObject
             {

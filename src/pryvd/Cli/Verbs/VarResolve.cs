@@ -45,7 +45,7 @@ internal static class VarResolve
                 Mode = call.Mode(stale),
             };
             var reply = await call.Read(options => call.Daemon.Vars.ResolveVarsAsync(request, options));
-            var table = new TextTable("KEY", "VALUE", "FROM", "HIDES");
+            var table = new TextTable("KEY", "VALUE", "FROM", "OVERRIDES");
             foreach (var (var, hidden) in reply.Vars.Select(resolved => (resolved.Var, resolved.Hidden)))
             {
                 table.Row(

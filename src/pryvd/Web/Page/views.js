@@ -242,7 +242,7 @@ function trafficRows(cluster, search) {
 
 function trafficRow(host, one, instance) {
   const parts = one.proxy && one.requestRate ? [
-    one.errorRate ? `${rate(one.errorRate)} errors/s` : 'no errors', `${rate(one.byteRate / 1000)} KB/s`, `half within ${within(one.medianSeconds)}, 99 % within ${within(one.slowSeconds)}`,
+    one.errorRate ? `${rate(one.errorRate)} errors/s` : 'no errors', `${rate(one.byteRate / 1000)} KB/s`, `median ${within(one.medianSeconds)}, p99 ${within(one.slowSeconds)}`,
   ] : [];
   return {
     key: `traffic:${host} ${one.instance} ${one.proxy}`, open: `instance:${one.instance || one.proxy}`, kind: one.errorRate ? 'bad' : kindOf(instance),
