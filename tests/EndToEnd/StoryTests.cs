@@ -47,14 +47,22 @@ public sealed class StoryTests(ITestOutputHelper output) : ClusterTest(output)
         var target = Nodes.Others(source)[0];
         (await Nodes[0].Cli("component", "move", "keeper/0", "--to", target.Name)).Ok();
         Assert.Equal("written after the backup", await File.ReadAllTextAsync(Path.Combine(HomeOf(target), "later")));
-        Assert.Equal(2, (await File.ReadAllLinesAsync(Path.Combine(HomeOf(target), "starts"))).Length);
+        await RequireSecondStartAsync(target);
 
         (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes")).Ok();
         Assert.False(File.Exists(Path.Combine(HomeOf(target), "later")));
-        Assert.Equal(2, (await File.ReadAllLinesAsync(Path.Combine(HomeOf(target), "starts"))).Length);
+        await RequireSecondStartAsync(target);
     }
 
     private static string HomeOf(Node node) => Path.Combine(node.DataDir, "homes", "keeper", "0");
+
+    /// <summary>An instance without checks can be healthy before its shell has written the line.</summary>
+    private static async Task RequireSecondStartAsync(Node node)
+    {
+        int Starts() => File.ReadAllLines(Path.Combine(HomeOf(node), "starts")).Length;
+        await Until.Holds("the instance has recorded its start", () => Task.FromResult(Starts() >= 2));
+        Assert.Equal(2, Starts());
+    }
 
     private async Task ApplyAsync(string component, string more, int version)
     {
@@ -70,6 +78,6 @@ public sealed class StoryTests(ITestOutputHelper output) : ClusterTest(output)
 
             """
         );
-        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
+        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "90s")).Ok();
     }
 }

@@ -271,7 +271,7 @@ class Lab:
         self.machines[0].json("init", "--cluster", "prod")
         for machine in self.machines[1:]:
             machine.write("/root/token", self.machines[0].json("token", "create", *([] if machine in voters else ["--role", "observer"]))["token"], 0o600)
-            machine.pryvd("join", self.machines[0].address, "--token-file", "/root/token")
+            machine.pryvd("join", self.machines[0].address, "--token-file", "/root/token", "--timeout", "90s")
         self.settled(*voters)
 
     def settled(self, *machines, patience=60):

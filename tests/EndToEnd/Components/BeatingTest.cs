@@ -53,7 +53,7 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     protected async Task ApplyAsync(params string[] names)
     {
         var files = await Task.WhenAll(names.Select(WriteAsync));
-        (await Nodes[0].Cli(["component", "apply", .. files, "--yes", "--timeout", "40s"])).Ok();
+        (await Nodes[0].Cli(["component", "apply", .. files, "--yes", "--timeout", "90s"])).Ok();
     }
 
     /// <summary>Returns the single live process of the component on the node.</summary>

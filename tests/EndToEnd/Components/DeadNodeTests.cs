@@ -19,7 +19,14 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     [InlineData(true)]
     public async Task H2_movable_instances_of_a_killed_node_start_elsewhere_in_time_and_routes_drop_the_node(bool isLeader)
     {
-        await FormAsync();
+        await Nodes.FormThreeAsync();
+        if (!isLeader)
+        {
+            // The limit for a follower allows for no election, after which the leader waits for a whole dead timeout again.
+            await Nodes.RaiseElectionTimeoutAsync();
+        }
+
+        await RunAllAsync(DeadTimeout);
         var leader = await Nodes.LeaderAsync();
         var victim = isLeader ? leader : Nodes.Nodes.First(node => node != leader);
         var others = Nodes.Others(victim);

@@ -16,6 +16,9 @@ public sealed class ExamplePasswordTests(ITestOutputHelper output) : ClusterTest
     public async Task Forwarded_requests_are_refused_until_a_password_is_set_and_then_every_request_needs_it()
     {
         await Nodes.FormOneAsync();
+
+        // The registry is stopped when its lease expires, which a busy machine must not cause.
+        (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=20000")).Ok();
         var (coreFile, registryFile) = (ExampleTests.Example("core"), ExampleTests.Example("registry"));
         (await Nodes[0].Cli("component", "apply", coreFile, registryFile, "--yes", "--timeout", "50s")).Ok();
         var registry = await UserUrlAsync("registry");

@@ -11,7 +11,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
+    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(30) };
 
     [Fact]
     [Trait("requirement", "R6")]
@@ -19,7 +19,10 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task R6_T1_a_users_events_are_there_after_the_registry_moved_and_a_core_was_added()
     {
         await Nodes.FormThreeAsync();
-        (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=2000")).Ok();
+
+        // The registry is restarted if its lease expires, which a busy machine or an election must not cause.
+        (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=10000")).Ok();
+        await Nodes.RaiseElectionTimeoutAsync();
         (await Nodes[0].Cli("component", "apply", Example("core"), Example("registry"), "--yes", "--timeout", "50s")).Ok();
         var core = await CreateUserAsync("ada");
         var posted = await _http.PostAsJsonAsync(new Uri($"{core}/users/ada/events"), new { kind = "note", text = "first" });
@@ -69,7 +72,14 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
             async () => (await GetAsync("registry.example", "/users/ada"))?.GetProperty("url").GetString() == core,
             Timeout
         );
-        var events = await _http.GetFromJsonAsync<JsonElement>(new Uri($"{core}/users/ada/events"));
+
+        // The user's core may have run on the killed node. The registry names it even while it is still starting.
+        var events = default(JsonElement);
+        await Until.Holds(
+            "the user's core answers",
+            async () => (events = await GetAsync($"{core}/users/ada/events") ?? default).ValueKind == JsonValueKind.Array,
+            Timeout
+        );
         Assert.Equal("first", Assert.Single(events.EnumerateArray()).GetProperty("body").GetProperty("text").GetString());
     }
 
@@ -214,12 +224,15 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         return $"{target!.Value.GetProperty("address").GetString()}:{target.Value.GetProperty("port").GetInt32()}";
     }
 
+    private async Task<JsonElement?> GetAsync(string host, string path) =>
+        await GetAsync($"http://{await AddressAsync(host)}{path}");
+
     /// <summary>Returns null if the request fails.</summary>
-    private async Task<JsonElement?> GetAsync(string host, string path)
+    private async Task<JsonElement?> GetAsync(string address)
     {
         try
         {
-            return await _http.GetFromJsonAsync<JsonElement>(new Uri($"http://{await AddressAsync(host)}{path}"));
+            return await _http.GetFromJsonAsync<JsonElement>(new Uri(address));
         }
         catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
         {

@@ -33,9 +33,15 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
 
         await PutOnBtrfsAsync(first, disk);
 
-        (await second.JoinAsync(first, token)).Ok();
+        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
         await RequireStandbysAsync(second);
-        Assert.True(Directory.Exists($"{first.DataDir}/homes/.snapshots/db:0/previous"), "no Btrfs snapshot was taken");
+
+        // The folder is briefly missing whenever a round replaces it.
+        await Until.Holds(
+            "a Btrfs snapshot was taken",
+            () => Task.FromResult(Directory.Exists($"{first.DataDir}/homes/.snapshots/db:0/previous")),
+            Timeout
+        );
 
         (await first.Cli("backup", "setup", first.PathOf("backups"))).Ok();
         var saved = Acknowledged(HomeOn(first));
@@ -64,12 +70,12 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
         var token = await Nodes.InitAsync();
         await first.TerminateAsync();
-        NodeProcesses.KillAll(first);
+        NodeProcesses.KillAllAndWait(first);
         (await UseBtrfsAsync(first, disk, "--size", "1500MiB")).Ok();
         await first.StartAsync();
         await Nodes.LeaderAsync();
         await ApplyAsync(first);
-        (await second.JoinAsync(first, token)).Ok();
+        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
         await RequireStandbysAsync(second);
 
         // The image is allocated in advance, so the instance can still write, also into blocks that it has never used.
@@ -147,7 +153,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         (await RunAsync("--size", "1GiB")).Refused(1, "in use by another pryvd");
         await node.TerminateAsync();
         (await RunAsync("--size", "1GiB")).Refused(1, "Processes are still using");
-        NodeProcesses.KillAll(node);
+        NodeProcesses.KillAllAndWait(node);
         var written = Acknowledged(HomeOn(node));
         (await RunAsync("--size", "1MiB")).Refused(1, "Use a larger --size");
         (await RunAsync("--device", node.PathOf("db.yaml"))).Refused(1, "not a disk");

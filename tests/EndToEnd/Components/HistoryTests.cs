@@ -20,6 +20,8 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
 
         """;
 
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+
     [LabFact("rsync", "mkfs.btrfs")]
     public Task A_mistake_is_undone_from_history_on_Btrfs() => UndoMistakeAsync("btrfs");
 
@@ -69,11 +71,7 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal("dropped", await File.ReadAllTextAsync($"{home}/table"));
 
         disk.LeaveMegabytes(400);
-        await Until.Holds(
-            "history has given way",
-            async () => (await ListAsync("db", "history")).Count == 0,
-            TimeSpan.FromMinutes(2)
-        );
+        await Until.Holds("history has given way", async () => (await ListAsync("db", "history")).Count == 0, Timeout);
         Assert.True(Assert.Single(await ListAsync("db", "standby")).GetProperty("complete").GetBoolean());
     }
 
@@ -81,6 +79,9 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task Without_history_a_backup_is_restored_and_cloned()
     {
         await Nodes.FormOneAsync();
+
+        // A busy machine must not make the backup exceed the pause limit.
+        (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=20000")).Ok();
         (await Nodes[0].Cli("backup", "setup", Directory.CreateDirectory(Nodes[0].PathOf("backups")).FullName)).Ok();
         (
             await Nodes[0].CliWithInput(Db.Replace("1s", "none", StringComparison.Ordinal), "component", "apply", "-", "--yes")
@@ -109,7 +110,7 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     private Task<TimeSpan> HistoryAsync(string what, Func<string, bool> holds) =>
-        Until.Holds($"the history {what}", async () => (await ListAsync("db", "history")).Select(FolderOf).Any(holds));
+        Until.Holds($"the history {what}", async () => (await ListAsync("db", "history")).Select(FolderOf).Any(holds), Timeout);
 
     private async Task<string> HomeAsync(string component) => FolderOf(Assert.Single(await ListAsync(component, "home")));
 

@@ -258,8 +258,16 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
 
-        var target = (await Writer.TargetAsync(Nodes.Running.First(), $"{database.Component}.example"))!.Value;
-        var stored = await database.ReadAsync(target.Address, target.Port);
+        // A query that times out on a busy machine returns nothing.
+        var stored = await Until.Found(
+            $"the new primary of {database.Component} answers a query",
+            async () =>
+                await Writer.TargetAsync(Nodes.Running.First(), $"{database.Component}.example") is { } target
+                && await database.ReadAsync(target.Address, target.Port) is { Count: > 0 } numbers
+                    ? numbers
+                    : null,
+            Timeout
+        );
         Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
         Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged, and all are there");
         Assert.Contains(

@@ -59,7 +59,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         );
         var token = await _nodes.InitAsync();
         (await Leader.Cli(["var", "set", .. AlertClusterTest.PatientSettings])).Ok();
-        (await Follower.JoinAsync(Leader, token)).Ok();
+        (await Follower.JoinAsync(Leader, token, TestCluster.JoinTimeout)).Ok();
         await RunAsync();
         (Address, OperatorAddress) = ($"http://{open}/", $"https://{guarded}/");
         _browser = await browser;

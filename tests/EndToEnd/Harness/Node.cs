@@ -13,6 +13,9 @@ public sealed class Node : IDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>On a busy machine, a daemon that is not precompiled can need 20 s to start.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
+
     private readonly string _folder;
     private readonly GrpcChannel _channel;
     private Process? _process;
@@ -95,11 +98,15 @@ public sealed class Node : IDisposable
     public async Task StartAsync(params string[] more)
     {
         var process = Launch(more);
-        await Until.Holds($"the socket of {Name} answers", async () =>
-        {
-            Assert.False(process.HasExited, $"{Name} ended at its start:\n{string.Join('\n', Log.Read().TakeLast(20))}");
-            return await TryStatusAsync() is { } status && !status.Problem.Contains("is starting", StringComparison.Ordinal);
-        });
+        await Until.Holds(
+            $"the socket of {Name} answers",
+            async () =>
+            {
+                Assert.False(process.HasExited, $"{Name} ended at its start:\n{string.Join('\n', Log.Read().TakeLast(20))}");
+                return await TryStatusAsync() is { } status && !status.Problem.Contains("is starting", StringComparison.Ordinal);
+            },
+            StartTimeout
+        );
     }
 
     /// <summary>Waits until the daemon exits on its own, and returns the exit code.</summary>

@@ -10,7 +10,7 @@ public sealed class TestCluster : IDisposable
     private const int LinesShown = 150;
 
     /// <summary>Without a timeout, a join gives up after one connection attempt, which a busy machine can miss.</summary>
-    private static readonly string[] JoinTimeout = ["--timeout", "90s"];
+    public static readonly string[] JoinTimeout = ["--timeout", "90s"];
 
     private readonly ITestOutputHelper _output;
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-e2e-").FullName;

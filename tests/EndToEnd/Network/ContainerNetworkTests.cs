@@ -51,7 +51,7 @@ public sealed class ContainerNetworkTests(ITestOutputHelper output) : NetworkTes
             };
         await Nodes.FormAsync(HabitatOf(0));
         await Nodes.Add(habitat: HabitatOf(1)).StartAsync();
-        (await Nodes[1].JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]))).Ok();
+        (await Nodes[1].JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]), TestCluster.JoinTimeout)).Ok();
         await EnableAsync();
 
         // The clients start first, so they must learn the names while they run.
@@ -119,8 +119,8 @@ public sealed class ContainerNetworkTests(ITestOutputHelper output) : NetworkTes
         foreach (var instance in await InstancesAsync("front"))
         {
             await WaitForOutputAsync(string.Join('\n', targets.Select(_ => "OK")), () => ExecAsync($"{instance.Id}/web", script));
-            Assert.True(Answers(HostOf(instance.Node), "hidden.shop.internal", 7000));
-            Assert.True(Answers(HostOf(instance.Node), "shop.internal", 6379));
+            await WaitForAnswerAsync(HostOf(instance.Node), "hidden.shop.internal", 7000);
+            await WaitForAnswerAsync(HostOf(instance.Node), "shop.internal", 6379);
         }
     }
 }

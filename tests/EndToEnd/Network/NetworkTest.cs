@@ -119,7 +119,8 @@ public abstract class NetworkTest(ITestOutputHelper output, int nodes) : Cluster
             await Until.Holds(
                 $"the output is '{expected}'",
                 async () => (last = (await command()).Trim()) == expected,
-                interval: Poll
+                Timeout,
+                Poll
             );
         }
         finally
@@ -127,6 +128,10 @@ public abstract class NetworkTest(ITestOutputHelper output, int nodes) : Cluster
             Output.WriteLine($"expected '{expected}', last output '{last}'");
         }
     }
+
+    /// <summary>Waits until Redis answers a host at an address. A single attempt can time out on a busy machine.</summary>
+    protected Task WaitForAnswerAsync(int from, string address, int port) =>
+        Until.Holds($"{address}:{port} answers host {from}", () => Task.FromResult(Answers(from, address, port)), Timeout, Poll);
 
     /// <summary>Whether Redis answers a host at an address.</summary>
     protected bool Answers(int from, string address, int port) =>

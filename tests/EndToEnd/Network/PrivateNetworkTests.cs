@@ -47,8 +47,8 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         Assert.Equal(0, await CaptureAsync(home, () => client.WaitUntilServedAsync()));
         Assert.Equal([PeerPort, PublicPort], Scan(1));
         Assert.Equal([PeerPort], Scan(2));
-        Assert.True(Answers(home, "0.cache.internal", 6379));
-        Assert.True(Answers(0, "cache.example", 6379));
+        await WaitForAnswerAsync(home, "0.cache.internal", 6379);
+        await WaitForAnswerAsync(0, "cache.example", 6379);
         Assert.DoesNotContain("cache.example", (await Nodes[0].Cli("route", "list")).Ok().Out, StringComparison.Ordinal);
         Lab.Network.Ip(Stranger, "route", "add", "10.74.0.0/16", "via", AddressOf(home));
         Assert.False(Answers(Stranger, (await InstancesAsync("cache"))[0].Address, port));
