@@ -19,6 +19,9 @@ public sealed class ClusterClock
     private readonly ConcurrentDictionary<string, (long OffsetMs, TimeSpan HeardAt)> _others = new();
     private volatile ClusterTime _time;
 
+    /// <summary>The max amount by which this node's time is behind the leader's.</summary>
+    private long _maxLagMs;
+
     /// <param name="clock">This node's local clock.</param>
     /// <param name="appliedMs">Time of the last applied command, or zero if there is none.</param>
     public ClusterClock(TimeProvider clock, long appliedMs)
@@ -29,6 +32,9 @@ public sealed class ClusterClock
     }
 
     public long NowMs => _time.NowMs(Elapsed);
+
+    /// <summary>An upper bound of the time on the leader. <see cref="NowMs"/> is a lower bound.</summary>
+    public long MaxNowMs => NowMs + Volatile.Read(ref _maxLagMs);
 
     public DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(NowMs);
 
@@ -57,6 +63,7 @@ public sealed class ClusterClock
 
         var clocks = _others.Values.Select(other => other.OffsetMs + (long)elapsed.TotalMilliseconds).Append(WallMs);
         _time = _time.Follow(clocks, appliedMs, elapsed);
+        Volatile.Write(ref _maxLagMs, 0);
     }
 
     /// <summary>Records the clock reading that another node reported. Used on the leader.</summary>
@@ -64,5 +71,10 @@ public sealed class ClusterClock
         _others[node] = (clockMs - (long)Elapsed.TotalMilliseconds, Elapsed);
 
     /// <summary>Adopts the time received from the leader.</summary>
-    public void SetFromLeader(long timeMs) => _time = new ClusterTime(timeMs, Elapsed);
+    /// <param name="roundTrip">The duration of the call. The leader read its time at some point during the call.</param>
+    public void SetFromLeader(long timeMs, TimeSpan roundTrip = default)
+    {
+        Volatile.Write(ref _maxLagMs, (long)Math.Ceiling(roundTrip.TotalMilliseconds));
+        _time = new ClusterTime(timeMs, Elapsed);
+    }
 }

@@ -42,7 +42,7 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
         await File.WriteAllTextAsync($"{home}/user-ana", "personal");
         await File.WriteAllTextAsync($"{home}/table", "rows");
         await HistoryAsync("has the table", folder =>
-            File.Exists($"{folder}/table") && File.ReadAllText($"{folder}/table") == "rows"
+            File.Exists($"{folder}/table") && File.ReadAllText($"{folder}/table") == "rows" && IsDatedInThePast(folder)
         );
 
         // A standby sync is probably under way, and may include the write that follows.
@@ -101,6 +101,10 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     private static string Now() => DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
+    /// <summary>The name of a snapshot ends with the latest time at which its data can have been read.</summary>
+    private static bool IsDatedInThePast(string folder) =>
+        long.Parse(folder.Split('-')[^1], CultureInfo.InvariantCulture) < DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     private async Task AssertRestoredAsync(string component)
     {

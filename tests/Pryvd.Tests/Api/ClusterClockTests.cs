@@ -1,4 +1,5 @@
 using Pryv.V1;
+using Pryvd.Sessions;
 
 namespace Pryvd.Tests.Api;
 
@@ -28,6 +29,18 @@ public sealed class ClusterClockTests
         var events = await EventsAsync(node);
         Assert.Equal(first, events[0]);
         Assert.All(events, item => Assert.InRange(item.TimeMs - DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), -60_000, 60_000));
+    }
+
+    [Fact]
+    public void A_late_reply_sets_the_time_back_but_not_its_upper_bound()
+    {
+        var (leader, follower) = (new ClusterClock(TimeProvider.System, 0), new ClusterClock(TimeProvider.System, 0));
+        var (nowMs, delay) = (leader.NowMs, TimeSpan.FromHours(1));
+
+        follower.SetFromLeader(nowMs - (long)delay.TotalMilliseconds, delay);
+
+        Assert.True(follower.NowMs < nowMs);
+        Assert.True(follower.MaxNowMs >= nowMs);
     }
 
     [Fact]

@@ -108,6 +108,7 @@ internal sealed record AgentContext
         );
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
+        var sentAt = Session.Context.Clock.GetTimestamp();
         var reply = await Leader.CallAsync<AgentReportReply>(
             ReportMethod,
             report,
@@ -117,7 +118,7 @@ internal sealed record AgentContext
         );
         if (reply.TimeMs > 0 && !Session.Leads)
         {
-            Session.Time.SetFromLeader(reply.TimeMs);
+            Session.Time.SetFromLeader(reply.TimeMs, Session.Context.Clock.GetElapsedTime(sentAt));
         }
 
         return reply;

@@ -120,7 +120,7 @@ internal sealed class StandbyHistory(AgentContext context)
     {
         // The recorded time of a standby is the earliest time at which its data can have been read. The standby sync has just
         // ended, so the present is the latest such time.
-        var latestMs = Math.Max(complete.MomentMs, context.Session.Time.NowMs);
+        var latestMs = Math.Max(complete.MomentMs, context.Session.Time.MaxNowMs);
         var folder = context.Self.Paths.History(instance, complete.MomentMs, latestMs);
         var (tree, unfinished) = (standby.TreeOf(complete.Tree), $"{standby.Work}/history");
         await Task.Run(() => CopyStore.Delete(unfinished), cancel);
