@@ -32,6 +32,9 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     /// </summary>
     public bool IsPaused { get; set; }
 
+    /// <summary>The total size of the large files that had no clone to be compared with, and so had to be read completely.</summary>
+    public long UntrackedBytes { get; set; }
+
     public BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known)
     {
         if (stat.Length < MinFileBytes)
@@ -43,6 +46,11 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
         var name = CloneOf(path);
         var isTracked = known is { Length: >= MinFileBytes } && known.Name == Path.GetFileName(path);
         using var clone = isTracked ? OpenClone(name, stat) : null;
+        if (clone is null || RandomAccess.GetLength(clone) == 0)
+        {
+            UntrackedBytes += stat.Length;
+        }
+
         var ranges = clone is null ? null : Reflinks.FindUnshared(file, clone, stat.Length);
         if (IsPaused)
         {

@@ -12,6 +12,12 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private const int MaxLivePasses = 6;
     private const int BufferBytes = 64 << 10;
 
+    /// <summary>
+    /// A pass that reads this much of files without a reflink clone is followed by another pass. The pause would otherwise have to
+    /// read these files again, or to copy everything that was written while they were being cloned.
+    /// </summary>
+    private const long MaxUntrackedBytes = 256L << 20;
+
     /// <summary>Estimated memory use of a buffered change, without its data.</summary>
     private const int BytesPerChange = 300;
 
@@ -228,6 +234,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
                     Journal = _journal,
                     Threads = IsFinal ? Environment.ProcessorCount : TreeDiff.BackgroundThreads,
                 };
+                tracker?.UntrackedBytes = 0;
                 var result = diff.Run(root, _known, _copy);
                 _copy = _known = result.Manifest;
                 if (result.IsQuiet || Pause is null)
@@ -235,9 +242,11 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
                     return new SnapshotTiming(startMs, PausedMs: 0);
                 }
 
-                // Repeat the copy pass only while each pass is clearly faster than the previous one.
+                // Repeat the copy pass only while each pass is clearly faster than the previous one, or still has files to clone.
                 var tookMs = ElapsedMs - startMs;
-                if (number == MaxLivePasses || tookMs < TargetPassTime.TotalMilliseconds || tookMs > previousMs * 0.75)
+                var hasConverged = tookMs < TargetPassTime.TotalMilliseconds || tookMs > previousMs * 0.75;
+                var isCloning = tracker?.UntrackedBytes >= MaxUntrackedBytes;
+                if (number == MaxLivePasses || (hasConverged && !isCloning))
                 {
                     return FinishPaused(root, flushes, tracker, writer);
                 }

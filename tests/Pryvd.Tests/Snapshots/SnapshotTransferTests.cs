@@ -111,6 +111,45 @@ public sealed class SnapshotTransferTests
     }
 
     [DiskTheory]
+    [InlineData("xfs")]
+    public async Task The_first_copy_clones_a_large_file_before_it_pauses(string fileSystem)
+    {
+        using var lab = new SnapshotLab(fileSystem, "ext4");
+        using var file = File.OpenHandle($"{lab.Home}/table", FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite);
+        RandomAccess.SetLength(file, 300 << 20);
+        using var stop = new CancellationTokenSource();
+        var writer = new Thread(() =>
+        {
+            while (!stop.IsCancellationRequested)
+            {
+                RandomAccess.Write(file, RandomNumberGenerator.GetBytes(100), 0);
+            }
+        });
+        lab.Pause = work =>
+        {
+            stop.Cancel();
+            writer.Join();
+            Assert.Single(Directory.GetFiles(lab.State.Clones));
+            work(CancellationToken.None);
+            return 1;
+        };
+
+        writer.Start();
+        try
+        {
+            await lab.RoundAsync();
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            writer.Join();
+        }
+
+        Assert.Equal(1, lab.Pauses);
+        Assert.Equal("", lab.CompareWith(lab.Home));
+    }
+
+    [DiskTheory]
     [InlineData("ext4")]
     public async Task A_home_that_does_not_change_is_neither_paused_nor_copied_again(string fileSystem)
     {
