@@ -45,6 +45,9 @@ internal static class Libc
     /// <summary>The errno ENOTDIR: a component of the path is not a folder.</summary>
     public const int NotFolder = 20;
 
+    /// <summary>F_SETPIPE_SZ: sets the capacity of a pipe in bytes.</summary>
+    public const int SetPipeSize = 1_031;
+
     private const string Library = "libc";
 
     [DllImport(Library, EntryPoint = "fsync", SetLastError = true)]
@@ -67,6 +70,9 @@ internal static class Libc
     /// <param name="mode"><see cref="KeepSize"/> or <see cref="PunchHole"/>.</param>
     [DllImport(Library, EntryPoint = "fallocate", SetLastError = true)]
     public static extern int Allocate(int file, int mode, long offset, long length);
+
+    [DllImport(Library, EntryPoint = "fcntl", SetLastError = true)]
+    public static extern int Control(int file, int command, int argument);
 
     [DllImport(Library, EntryPoint = "flock", SetLastError = true)]
     public static extern int Lock(SafeFileHandle file, int operation);

@@ -1,5 +1,7 @@
 using Grpc.Core;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pryvd.Operations.Work;
 using Pryvd.Peers.Links;
 
@@ -11,7 +13,9 @@ namespace Pryvd.PeerPort;
 internal sealed class StreamLink(StreamServer streams, PeerAccess access, ConnectionContext connection) : ILinkHandler
 {
     private readonly Stream _input = connection.Transport.Input.AsStream(leaveOpen: true);
-    private readonly ChunkWriter _output = OutputOf(connection.Transport.Output.AsStream(leaveOpen: true));
+
+    // Write to the TLS stream directly. The connection's pipe would encrypt and send every 4 KiB separately.
+    private readonly ChunkWriter _output = OutputOf(connection.Features.GetRequiredFeature<ISslStreamFeature>().SslStream);
 
     public async Task ReceiveAsync(CancellationToken closed)
     {

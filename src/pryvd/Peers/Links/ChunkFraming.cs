@@ -29,16 +29,6 @@ internal static class ChunkFraming
         /// <summary>A <see cref="LinkAnswer"/> with the reason why the stream was rejected.</summary>
         Rejection,
     }
-
-    /// <summary>Combines header and content, so that they are sent in one write.</summary>
-    public static byte[] FrameOf(Kind kind, ReadOnlySpan<byte> content)
-    {
-        var frame = new byte[HeaderBytes + content.Length];
-        BinaryPrimitives.WriteInt32LittleEndian(frame, content.Length);
-        frame[HeaderBytes - 1] = (byte)kind;
-        content.CopyTo(frame.AsSpan(HeaderBytes));
-        return frame;
-    }
 }
 
 /// <summary>Reads chunks. A chunk's data is valid until the next one is read.</summary>
@@ -106,33 +96,48 @@ internal sealed class ChunkWriter(Func<CancellationToken, Task<Stream>> to)
     : IClientStreamWriter<StreamPiece>,
         IServerStreamWriter<StreamPiece>
 {
+    private byte[] _frame = [];
+
+    /// <summary>True while a chunk is being written, and for good after a write has failed or was cancelled.</summary>
+    private bool _isInsideChunk;
+
     public WriteOptions? WriteOptions { get; set; }
 
     public Task WriteAsync(StreamPiece message) => WriteAsync(message, CancellationToken.None);
 
     public Task WriteAsync(StreamPiece message, CancellationToken cancellationToken) =>
-        SendAsync(
-            message is { Opening: null, End: null, Input: null, Output: null }
-                ? ChunkFraming.FrameOf(ChunkFraming.Kind.Data, message.Data.Span)
-                : ChunkFraming.FrameOf(ChunkFraming.Kind.Message, message.ToByteArray()),
-            cancellationToken
-        );
+        message is { Opening: null, End: null, Input: null, Output: null }
+            ? SendAsync(ChunkFraming.Kind.Data, message.Data.Memory, cancellationToken)
+            : SendAsync(ChunkFraming.Kind.Message, message.ToByteArray(), cancellationToken);
 
-    public Task CompleteAsync() => SendAsync(ChunkFraming.FrameOf(ChunkFraming.Kind.End, []), CancellationToken.None);
+    public Task CompleteAsync() => SendAsync(ChunkFraming.Kind.End, ReadOnlyMemory<byte>.Empty, CancellationToken.None);
 
     public Task RejectAsync(RpcException rejection) =>
         SendAsync(
-            ChunkFraming.FrameOf(
-                ChunkFraming.Kind.Rejection,
-                new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail }.ToByteArray()
-            ),
+            ChunkFraming.Kind.Rejection,
+            new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail }.ToByteArray(),
             CancellationToken.None
         );
 
-    private async Task SendAsync(byte[] frame, CancellationToken cancel)
+    /// <summary>Sends the header and the content in one write.</summary>
+    private async Task SendAsync(ChunkFraming.Kind kind, ReadOnlyMemory<byte> content, CancellationToken cancel)
     {
         var stream = await to(cancel);
-        await stream.WriteAsync(frame, cancel);
+        cancel.ThrowIfCancellationRequested();
+
+        // The reader would take anything that follows an incomplete chunk for the rest of that chunk.
+        if (Interlocked.Exchange(ref _isInsideChunk, true))
+        {
+            throw new IOException("The previous chunk of the stream was not sent completely.");
+        }
+
+        var length = ChunkFraming.HeaderBytes + content.Length;
+        _frame = _frame.Length < length ? new byte[length] : _frame;
+        BinaryPrimitives.WriteInt32LittleEndian(_frame, content.Length);
+        _frame[ChunkFraming.HeaderBytes - 1] = (byte)kind;
+        content.CopyTo(_frame.AsMemory(ChunkFraming.HeaderBytes));
+        await stream.WriteAsync(_frame.AsMemory(0, length), cancel);
         await stream.FlushAsync(cancel);
+        _isInsideChunk = false;
     }
 }

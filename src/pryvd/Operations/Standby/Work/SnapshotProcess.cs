@@ -32,6 +32,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     private const string ReceiveMode = "receive";
     private const string StandbyMode = "standby";
 
+    /// <summary>With the default capacity of 64 KiB, this process and the daemon would wake each other far more often.</summary>
+    private const int PipeBytes = 1 << 20;
+
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
 
     public static SnapshotProcess Own => new(GuardLauncher.OwnCommand);
@@ -64,6 +67,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     {
         await using var input = new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);
         await using var output = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+
+        // Enlarge the pipe that carries the data. If the kernel refuses, the pipe keeps its size.
+        _ = Libc.Control(arguments is [SendMode or MoveMode, ..] ? 1 : 0, Libc.SetPipeSize, PipeBytes);
         try
         {
             switch (arguments)
