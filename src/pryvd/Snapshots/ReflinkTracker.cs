@@ -32,7 +32,7 @@ internal sealed class ReflinkTracker(string folder) : IBlockTracker
     /// </summary>
     public bool IsPaused { get; set; }
 
-    /// <summary>The total size of the large files that had no clone to be compared with, and so had to be read completely.</summary>
+    /// <summary>The total size of the large files that had to be read completely, because they had no clone.</summary>
     public long UntrackedBytes { get; set; }
 
     public BlockSet? FindChanged(string path, SafeFileHandle file, DiskEntry stat, TreeEntry? known)

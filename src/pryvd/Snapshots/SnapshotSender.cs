@@ -13,8 +13,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
     private const int BufferBytes = 64 << 10;
 
     /// <summary>
-    /// A pass that reads this much of files without a reflink clone is followed by another pass. The pause would otherwise have to
-    /// read these files again, or to copy everything that was written while they were being cloned.
+    /// A pass that reads this much of files without a reflink clone is followed by another pass. The pause would otherwise have
+    /// to read these files again, or to copy everything that was written while they were being cloned.
     /// </summary>
     private const long MaxUntrackedBytes = 256L << 20;
 
