@@ -19,6 +19,33 @@ internal static class DegradedServiceAlerts
             .OfType<Notice>()
             .Concat(UnreachableNodes(state, nowMs, downtime));
 
+    /// <summary>
+    /// Reports the nodes that the leader does not declare dead, because it has paused failure detection. These nodes still count
+    /// as responsive in the cluster state, so other nodes than the leader learn of them from the recorded incidents.
+    /// </summary>
+    /// <param name="silent">The nodes as the leader knows them, or null on another node.</param>
+    public static IEnumerable<Notice> SilentNodes(ClusterState state, IReadOnlyList<NodeId>? silent)
+    {
+        var nodes =
+            silent?.Select(id => state.Nodes.Find(id))
+            ?? state
+                .Incidents.Values.Where(incident => incident.IsOpen && incident.Code == AlertCode.NodeUnreachable.Name)
+                .Select(incident => state.Nodes.FindActive(incident.ToNotice()!.Name));
+        return from node in nodes
+            where node is { IsUnresponsive: false, IsRemoved: false }
+            let instances = state.Running.Assignments.On(node.Id).Where(assignment => assignment.Wanted).ToList()
+            select new Notice(
+                AlertCode.NodeUnreachable,
+                $"node/{node.Name}",
+                $"{node.Name} does not report to the leader. It is not declared dead, because the leader misses so many reports "
+                    + "that it suspects its own network. Check the network, or put nodes that are off into maintenance."
+            )
+            {
+                IsOutage = instances.Count > 0,
+                Components = [.. instances.Select(assignment => assignment.Instance.Component).Distinct()],
+            };
+    }
+
     private static Notice? ForInstance(ClusterState state, Assignment assignment, long nowMs)
     {
         if (

@@ -20,12 +20,18 @@ internal sealed record LocalNodeState(NodeId Self, StatusReply Status, Configura
     /// <summary>The ids of the nodes that reject this node, with their reasons.</summary>
     public IReadOnlyList<(string Node, string Reason)> Rejections { get; init; } = [];
 
+    /// <summary>
+    /// The nodes that would be declared dead if failure detection were not paused. Null unless this node is the leader.
+    /// </summary>
+    public IReadOnlyList<NodeId>? Silent { get; init; } = [];
+
     public static LocalNodeState From(ClusterSession session, StatusReply status) =>
         new(new NodeId(session.NodeId), status, session.Configuration, session.Context.Trust)
         {
             WithoutLeader = (session as MemberSession)?.Absence.Current ?? session.LeaderSilence,
             OrphanedHomes = session.Notices.OrphanedHomes,
             Faults = session.Faults.Active,
-            Rejections = [.. session.Notices.Rejections],
+            Rejections = [.. session.Notices.Rejections(session.Context.Clock)],
+            Silent = session.Leads ? session.Notices.Silent : null,
         };
 }

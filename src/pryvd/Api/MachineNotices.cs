@@ -197,7 +197,11 @@ internal static class MachineNotices
                 AlertCode.DataLeftBehind,
                 $"node/{node}",
                 $"{node} has {warning.Subject} more warnings. They are shown when the others have ended."
-            ),
+            )
+            {
+                Effect = $"Some problems of {node} are not reported.",
+                Command = $"pryvd node show {node}",
+            },
             _ => null,
         };
 

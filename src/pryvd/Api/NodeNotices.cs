@@ -39,6 +39,7 @@ internal static class NodeNotices
                 // Skip the cluster's notice about this node's own internal errors. A more detailed local notice is added below.
                 FromState(cluster, nowMs, downtime).Where(notice => notice.Subject != $"fault/{reply.Node}")
             )
+            .Concat(DegradedServiceAlerts.SilentNodes(cluster, node.Silent))
             .Concat(DiskTrustAlerts.Create(node.Trust, cluster, node.Self, reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, node.Self))
             .Concat(

@@ -90,6 +90,7 @@ internal static class RunningNotices
     /// <summary>Returns whether a healthy follower will become primary when this primary's lease expires.</summary>
     private static bool HasSuccessor(ClusterState state, Assignment assignment) =>
         assignment.Role == InstanceRole.Primary
+        && Planning.Succession.AwaitedSince(state, assignment) is null
         && state
             .Running.Assignments.CopiesOf(assignment.Instance)
             .Any(copy => copy.Role == InstanceRole.Follower && Planning.Succession.IsAvailable(state, copy));
@@ -288,7 +289,7 @@ internal static class RunningNotices
 
     private static string DescribeLostHome(ClusterState state, Assignment assignment)
     {
-        var noBackup = HasBackup(state, assignment) ? "" : ", and there is no backup";
+        var noBackup = HasBackup(state, assignment) ? "" : ", and the cluster knows of no backup";
         return $"{assignment.Instance} does not run{noBackup}: {LostHome.Explain(state, assignment)}.";
     }
 

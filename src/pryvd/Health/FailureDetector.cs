@@ -39,7 +39,10 @@ public static class FailureDetector
             .ToList();
         if (FindPauseReason(watched.Count, unresponsive, view, self, timing, now) is { } paused)
         {
-            return new Judgement(verdicts, unresponsive.Count > 0 ? paused : null);
+            return new Judgement(verdicts, unresponsive.Count > 0 ? paused : null)
+            {
+                Silent = [.. unresponsive.Where(node => SilenceOf(node, state, view, now) >= timing.Dead).Select(node => node.Id)],
+            };
         }
 
         return new Judgement(
@@ -163,7 +166,11 @@ public sealed record StateVerdict(Node Node, NodeState To, string Cause);
 
 /// <summary>The node state changes that one pass of the failure detector decided on.</summary>
 /// <param name="Paused">Why failure detection is paused, or null if it is not paused.</param>
-public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused);
+public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused)
+{
+    /// <summary>The nodes that would be declared dead if failure detection were not paused.</summary>
+    public IReadOnlyList<NodeId> Silent { get; init; } = [];
+}
 
 /// <summary>The leader's assessment of a node, by the time since its last report.</summary>
 public enum Liveness

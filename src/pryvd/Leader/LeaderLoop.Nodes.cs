@@ -33,7 +33,7 @@ public sealed partial class LeaderLoop
             Log(warning: true, $"{(judgement.Paused is null ? "node failure detection has resumed" : judgement.Paused)}");
         }
 
-        _paused = judgement.Paused;
+        (_paused, Silent) = (judgement.Paused, judgement.Silent);
         foreach (
             var verdict in judgement
                 .Verdicts.Where(verdict => !_verdicts.ContainsValue(verdict.Node.Id))

@@ -98,6 +98,9 @@ public sealed partial class LeaderLoop(NodeId self)
     /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
     public string? Paused => _paused;
 
+    /// <summary>The nodes that would be declared dead if failure detection were not paused.</summary>
+    public IReadOnlyList<NodeId> Silent { get; private set; } = [];
+
     /// <summary>Number of plans computed so far.</summary>
     public long Plans { get; private set; }
 
@@ -192,7 +195,7 @@ public sealed partial class LeaderLoop(NodeId self)
 
     private void OnLeadershipLost()
     {
-        Leads = false;
+        (Leads, Silent) = (false, []);
         ResetPendingWork("this node is no longer the leader");
     }
 

@@ -178,6 +178,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         }
 
         (_input, _paused) = (_loop.Input, _loop.Paused);
+        session.Notices.Silent = _loop.Silent;
         if (loopEvent is LeaderEvent.Tick)
         {
             Volatile.Write(ref _lastStepTicks, Stopwatch.GetTimestamp() - startedAt);

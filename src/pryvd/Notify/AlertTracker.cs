@@ -37,12 +37,14 @@ internal sealed class AlertTracker
         )
         {
             var notice = Merge([.. Notice.WorstFirst(group)]);
-            var known = _all.GetValueOrDefault(group.Key) ?? new TrackedAlert(notice, now, now, TimeSpan.Zero);
+            var known = _all.GetValueOrDefault(group.Key) ?? new TrackedAlert(notice, now, now, TimeSpan.Zero, []);
 
             // Count only the time during which the alert was active, not the gaps. Otherwise two brief occurrences would look
             // like one long alert.
             var active = known.Last == previous ? known.Active + (now - previous) : known.Active;
-            _all[group.Key] = new TrackedAlert(notice, known.First, now, active);
+            var earlier = known.Last == previous ? known.Parts : [];
+            var parts = group.Select(part => new Part(part, earlier.Find(old => old.Notice.Code == part.Code)?.Since ?? now));
+            _all[group.Key] = new TrackedAlert(notice, known.First, now, active, [.. parts]);
         }
 
         foreach (var expired in _all.Where(item => now - item.Value.Last >= Debounce).Select(item => item.Key).ToList())
@@ -62,6 +64,13 @@ internal sealed class AlertTracker
     /// <summary>Returns the cluster time at which a firing alert began.</summary>
     public long SinceMs(Notice notice, long nowMs) =>
         notice.SinceMs > 0 ? notice.SinceMs : nowMs - (long)(_now - _all[notice.Key].First).TotalMilliseconds;
+
+    /// <summary>Returns the codes of all alerts that were merged into a firing alert.</summary>
+    public IEnumerable<AlertCode> CodesOf(Notice notice) => _all[notice.Key].Parts.Select(part => part.Notice.Code);
+
+    /// <summary>Returns those of the merged codes that have themselves lasted longer than their debounce time.</summary>
+    public IEnumerable<AlertCode> LastingCodesOf(Notice notice) =>
+        _all[notice.Key].Parts.Where(part => _now - part.Since >= DebounceOf(part.Notice)).Select(part => part.Notice.Code);
 
     /// <summary>
     /// Returns true if the alert has resolved. A new leader returns false until it has watched the alerts for the debounce time.
@@ -91,5 +100,8 @@ internal sealed class AlertTracker
                 Components = [.. same.SelectMany(notice => notice.Components).Distinct()],
             };
 
-    private sealed record TrackedAlert(Notice Notice, TimeSpan First, TimeSpan Last, TimeSpan Active);
+    private sealed record TrackedAlert(Notice Notice, TimeSpan First, TimeSpan Last, TimeSpan Active, List<Part> Parts);
+
+    /// <summary>One of the alerts that share a key, and the time since which it has been active without a gap.</summary>
+    private sealed record Part(Notice Notice, TimeSpan Since);
 }

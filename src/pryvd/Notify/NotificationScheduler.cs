@@ -47,6 +47,9 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         .DistinctBy(notice => notice.Key)
         .ToDictionary(notice => notice.Key, StringComparer.Ordinal);
 
+    /// <summary>The alert codes that the receiver has been told, or is about to be told, by alert key.</summary>
+    private readonly Dictionary<string, HashSet<AlertCode>> _announced = new(StringComparer.Ordinal);
+
     /// <summary>
     /// The end time of each resolved alert, by alert key. An entry is kept until the receiver has been told that the alert
     /// resolved.
@@ -241,13 +244,36 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
                 _worst[notice.Key] = notice;
                 open[notice.Key] = open[notice.Key] with { IsNotified = false };
             }
+
+            if (HasNewProblem(tracker, notice))
+            {
+                open[notice.Key] = open[notice.Key] with { IsNotified = false };
+            }
+
+            if (!open[notice.Key].IsNotified || !_announced.ContainsKey(notice.Key))
+            {
+                _announced[notice.Key] = [.. _announced.GetValueOrDefault(notice.Key, []), .. tracker.CodesOf(notice)];
+            }
         }
 
         foreach (var key in _worst.Keys.Where(key => !open.ContainsKey(key)).ToList())
         {
             _worst.Remove(key);
+            _announced.Remove(key);
         }
 
         return open.ToImmutable();
+    }
+
+    /// <summary>
+    /// Whether an open alert now includes a problem that the receiver has not been told about. All problems of one kind about one
+    /// object share a key. A single warning that is left over from a critical alert does not count, because it is an improvement.
+    /// </summary>
+    private bool HasNewProblem(AlertTracker tracker, Notice notice)
+    {
+        var hasImproved = _worst[notice.Key].IsCritical && !notice.IsCritical && tracker.CodesOf(notice).Count() == 1;
+        return !hasImproved
+            && _announced.TryGetValue(notice.Key, out var announced)
+            && !announced.IsSupersetOf(tracker.LastingCodesOf(notice));
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
+using Pryvd.Model;
 
 namespace Pryvd.Peers;
 
@@ -11,12 +12,23 @@ public sealed class PeerNotices
     /// </summary>
     public static readonly TimeSpan RestartGrace = TimeSpan.FromSeconds(15);
 
+    /// <summary>
+    /// How long a rejection is shown after the last attempt. This is longer than any delay between two attempts, so an older
+    /// rejection comes from a peer that this node no longer contacts.
+    /// </summary>
+    public static readonly TimeSpan RejectionLifetime = TimeSpan.FromSeconds(45);
+
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, Outage> _last = new();
 
     /// <summary>The peers that answered but rejected this node, with their reasons.</summary>
-    public IEnumerable<(string Node, string Reason)> Rejections =>
-        _last.Where(p => p.Value.Notice.Refused).Select(p => (p.Key, p.Value.Notice.Reason));
+    public IEnumerable<(string Node, string Reason)> Rejections(TimeProvider clock) =>
+        _last
+            .Where(p => p.Value.Notice.Refused && clock.GetElapsedTime(p.Value.LastAttemptAt) < RejectionLifetime)
+            .Select(p => (p.Key, p.Value.Notice.Reason));
+
+    /// <summary>On the leader, the nodes that would be declared dead if failure detection were not paused.</summary>
+    public IReadOnlyList<NodeId> Silent { get; set; } = [];
 
     /// <summary>
     /// Returns the reason why a peer is unreachable, or an empty string if it is reachable or has not been contacted.

@@ -264,6 +264,22 @@ public sealed class RunningNoticesTests
     }
 
     [Fact]
+    public void Status_does_not_promise_a_takeover_while_the_failover_is_blocked()
+    {
+        var world = new PlanWorld();
+        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
+        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
+        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Wait) with { Replicas = 2, Exclusive = true });
+        world.Settle();
+        var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
+        world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
+        world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
+        world.Change(primary.Instance, blocked => blocked with { AwaitingMs = long.MaxValue });
+
+        Assert.Contains("cannot run until that node is back", Assert.Single(Outages(world)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Without_a_quorum_status_names_instances_that_may_fail_over()
     {
         var world = new PlanWorld();

@@ -58,7 +58,7 @@ public sealed class FailureDetectorTests
     {
         var judged = At(Cluster(nodes, unresponsive), 6);
 
-        Assert.Equal(verdicts, judged.Verdicts.Count);
+        Assert.Equal((verdicts, unresponsive - verdicts), (judged.Verdicts.Count, judged.Silent.Count));
         Assert.Equal(verdicts == 0, judged.Paused?.Contains("stopped reporting at once", StringComparison.Ordinal) ?? false);
     }
 

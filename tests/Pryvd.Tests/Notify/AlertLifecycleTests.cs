@@ -228,6 +228,64 @@ public sealed class AlertLifecycleTests
     }
 
     [Fact]
+    public void A_second_warning_of_the_same_kind_about_a_node_is_sent_once_and_only_if_it_lasts()
+    {
+        var one = StateOf("data_left_behind");
+        var node = one.Nodes.Active.Single(node => node.Warnings.Any());
+        var warnings = NodeWarnings.From([.. node.Warnings, new NodeWarning(NodeWarningKind.ClockWrong, "behind")]);
+        var both = one with { Nodes = one.Nodes.Put(node with { ReportedWarnings = warnings }) };
+        var rig = new AlertRig(one);
+        foreach (var (state, seconds, messages) in new[] { (one, 120, 1), (both, 30, 1), (one, 120, 1), (both, 120, 2) })
+        {
+            rig.Cluster = state;
+            rig.Run(TimeSpan.FromSeconds(seconds));
+            Assert.Equal(messages, rig.Sent.Count);
+        }
+
+        rig.ChangeLeader();
+        rig.Run(10 * Minute);
+        Assert.Contains("The clock of", Assert.Single(rig.Sent.Skip(1)).Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("reload_failed", "instance_down", 2)]
+    [InlineData("instance_down", "frequent_crashes", 1)]
+    public void Another_problem_of_an_instance_is_sent_unless_it_is_an_improvement(string first, string second, int messages)
+    {
+        var rig = new AlertRig(StateOf(first));
+        rig.Run(2 * Minute);
+        rig.Cluster = StateOf(second);
+        rig.Run(10 * Minute);
+
+        Assert.Equal(messages, rig.Sent.Count);
+    }
+
+    [Fact]
+    public void A_silent_node_with_instances_is_an_outage_that_other_nodes_than_the_leader_show_too()
+    {
+        var rig = new AlertRig(StateOf(null)) { Facts = AlertRig.HealthyFacts with { Silent = [new NodeId("id-n1")] } };
+        rig.Run(TimeSpan.FromSeconds(40));
+        Assert.True(Assert.Single(rig.Sent).IsUrgent);
+
+        rig.Facts = AlertRig.HealthyFacts with { Silent = null };
+        Assert.Equal((AlertCode.NodeUnreachable, true), (Assert.Single(rig.Active).Code, rig.Active[0].IsOutage));
+        Assert.Empty(rig.Unseen);
+    }
+
+    [Theory]
+    [InlineData("backup_failed")]
+    [InlineData("backup_inconsistent")]
+    public void An_alert_about_the_backup_of_an_instance_ends_when_the_instance_is_deleted(string situation) =>
+        Assert.Empty(new AlertRig(StateOf(situation) with { Running = new Planning.PlanWorld().State.Running }).Active);
+
+    [Theory]
+    [InlineData("cluster ports/db", "ports of db")]
+    [InlineData("cluster network/n1", "network of n1")]
+    [InlineData("message receiver/ops", "receiver ops")]
+    [InlineData("disk node/n1", "disk of n1")]
+    public void A_resolved_alert_is_named_after_its_subject(string key, string name) => Assert.Equal(name, Notice.NameOf(key));
+
+    [Fact]
     public void An_outage_that_ended_unseen_is_still_sent_and_shown()
     {
         var rig = new AlertRig(StateOf("instance_down")) { IsReceiverDown = true };

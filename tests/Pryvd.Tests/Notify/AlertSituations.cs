@@ -157,6 +157,7 @@ internal static class AlertSituations
         ["voter_not_manager"] = Members([Voter(1), Voter(2), Voter(3) with { Wanted = WantedRole.Observer }]),
         ["voters_changing"] = Members([Voter(1), Voter(2), Voter(3)], Voter(1)),
         ["rejected_by_peer"] = facts => facts with { Rejections = [("id-n2", "it belongs to another cluster.")] },
+        ["node_unreachable:while failure detection is paused"] = facts => facts with { Silent = [new NodeId("id-n3")] },
         ["internal_error:on the leader"] = facts => facts with { Faults = [("planning", "a bug")] },
     };
 

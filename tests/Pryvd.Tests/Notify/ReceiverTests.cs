@@ -179,7 +179,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IAs
         Assert.Contains("unknown@example.com", alert.Text, StringComparison.Ordinal);
 
         await SetTeamAsync("ops@example.com");
-        await AdvanceUntilAsync(() => HasMail("- message of crew, after"));
+        await AdvanceUntilAsync(() => HasMail("- receiver crew, after"));
         Assert.DoesNotContain((await Status()).Needs, need => need.Code == "recipient_rejected");
         foreach (var key in new[] { "pryvd.notify.crew", "pryvd.discovery.crew" })
         {

@@ -30,6 +30,16 @@ public sealed class PeerNoticesTests
     }
 
     [Fact]
+    public void A_rejection_by_a_peer_that_is_no_longer_contacted_expires()
+    {
+        var (clock, notices) = (new ShiftedClock(), new PeerNotices());
+        notices.Record("n2", new PeerNotice("it is an observer", Refused: true, Denied: false), clock);
+        Assert.Single(notices.Rejections(clock));
+        clock.Passed += PeerNotices.RejectionLifetime;
+        Assert.Empty(notices.Rejections(clock));
+    }
+
+    [Fact]
     public void A_rejection_is_reported_immediately() =>
         Assert.True(
             new PeerNotices().Record("n2", new PeerNotice("it was removed", Refused: true, Denied: true), new ShiftedClock())

@@ -183,7 +183,7 @@ public sealed record AlertCode(
         "node_unreachable",
         NoticeKind.Node,
         AlertSeverity.Warning,
-        "A node has not reported for a minute, but is not declared dead because many nodes are unresponsive.",
+        "A node does not report, but is not declared dead because many nodes are unresponsive. `critical` if it has instances.",
         "Instances on {name} may not serve, and are not replaced.",
         "pryvd node list"
     );

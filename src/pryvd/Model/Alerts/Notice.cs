@@ -114,7 +114,13 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
             return $"data loss of {name}";
         }
 
-        return type == kind || kind == NoticeKind.Instance.Word() ? name : $"{kind} of {name}";
+        return type switch
+        {
+            "network" or "ports" or "fault" => $"{type} of {name}",
+            "source" or "receiver" => $"{type} {name}",
+            _ when type == kind || kind == NoticeKind.Instance.Word() => name,
+            _ => $"{kind} of {name}",
+        };
     }
 
     private string Expand(string template) =>

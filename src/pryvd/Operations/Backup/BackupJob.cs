@@ -310,7 +310,7 @@ public static class BackupJob
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (result != FailedResult && seen.Add(name) && result == InconsistentResult)
+                if (result != FailedResult && seen.Add(name) && result == InconsistentResult && StillExists(state, name))
                 {
                     yield return InconsistencyOf(job, name) ?? $"{name} is {BackupSettings.Inconsistent}";
                 }
@@ -328,17 +328,17 @@ public static class BackupJob
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (
-                    seen.Add(name)
-                    && result == FailedResult
-                    && (!InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null)
-                )
+                if (seen.Add(name) && result == FailedResult && StillExists(state, name))
                 {
                     yield return (name, FailureOf(job, name) ?? ReasonNotRecorded);
                 }
             }
         }
     }
+
+    /// <summary>False for an instance that was deleted. No later backup could end an alert about such an instance.</summary>
+    private static bool StillExists(ClusterState state, string name) =>
+        !InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null;
 
     /// <summary>Records a warning in the job if the backup may be inconsistent.</summary>
     private static Job RecordInconsistency(Job job, string name, WorkResult result)

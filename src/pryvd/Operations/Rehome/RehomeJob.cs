@@ -54,7 +54,7 @@ public static class RehomeJob
         var destination =
             job.Get(To).Length > 0 && requested is null
                 ? Destination.None($"there is no node {job.Get(To)}")
-                : input.DestinationOf(MoveJob.ForPlacement(job, assignment), requested?.Id);
+                : input.DestinationOf(MoveJob.ForPlacement(job, WithCurrentConstraints(input, assignment)), requested?.Id);
         if (destination.Node is not { } to)
         {
             return Fail($"{instance} cannot be assigned to another node: {destination.Error}");
@@ -89,6 +89,16 @@ public static class RehomeJob
                 },
             ],
         };
+    }
+
+    /// <summary>
+    /// An instance on a removed node is never updated, so its own constraints may still name that node. Only the component's
+    /// current constraints can allow another one.
+    /// </summary>
+    private static Assignment WithCurrentConstraints(StepInput input, Assignment assignment)
+    {
+        var spec = input.State.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Spec ?? assignment.Spec;
+        return assignment with { Spec = assignment.Spec with { Constraints = spec.Constraints } };
     }
 
     private static StepResult Fail(string message) => new(StepOutcome.Fail, message);

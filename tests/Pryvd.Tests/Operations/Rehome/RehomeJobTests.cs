@@ -60,6 +60,18 @@ public sealed class RehomeJobTests
         Assert.True(LostHome.IsLost(_records.State, Core));
     }
 
+    [Fact]
+    public void The_new_node_is_chosen_by_the_current_constraints_of_the_component()
+    {
+        _records.Apply(Make.Dismiss("n2"));
+        var constraint = new TagConstraint("node", ["n3"], Not: false);
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Constraints = [constraint] }));
+        Assert.Empty(Core.Spec.Constraints);
+
+        Run("");
+        Assert.Equal((JobState.Done, new NodeId("id3")), (Job.State, Core.Node));
+    }
+
     private void Run(string to, bool isFull = false)
     {
         Put(new JobChange(RehomeJob.Create(Core.Instance, to), []));
@@ -70,11 +82,11 @@ public sealed class RehomeJobTests
             {
                 State = _records.State,
                 HasStopped = assignment => !assignment.Wanted,
-                DestinationOf = (_, node) =>
+                DestinationOf = (assignment, node) =>
                     isFull
                         ? Destination.None("all are full")
                         : new Destination(
-                            _records.State.Nodes.Find(node ?? new NodeId("id1")),
+                            _records.State.Nodes.Find(node ?? new NodeId(assignment.Spec.Constraints.Count > 0 ? "id3" : "id1")),
                             new SortedDictionary<string, int>(),
                             ""
                         ),
