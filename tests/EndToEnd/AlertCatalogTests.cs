@@ -14,7 +14,6 @@ namespace EndToEnd;
 [Trait("Length", "Long")]
 public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTest(output)
 {
-    private const string Idle = "command: [sleep, infinity]";
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     [LabFact("restic")]
@@ -180,8 +179,6 @@ public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTe
         await RunAsync("alert", "acknowledge", "replica_promoted", "writes_lost");
         await Task.WhenAll(alerts.Select(SeeResolvedAsync));
     }
-
-    private static string Component(string name, string keys) => $"component: {name}\nupdate: {{ healthy_for: 0s }}\n{keys}";
 
     private string FaultFile(string component) => Nodes[0].PathOf($"fault-{component}");
 

@@ -4,6 +4,7 @@ using EndToEnd.Harness;
 using Grpc.Core;
 using Pryv.V1;
 using Xunit.Abstractions;
+using Node = EndToEnd.Harness.Node;
 
 namespace EndToEnd;
 
@@ -17,6 +18,8 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
         "pryvd.dead_timeout_ms=20000",
         "pryvd.hold_ms=20000",
     ];
+
+    protected const string Idle = "command: [sleep, infinity]";
 
     /// <summary>An alert is sent after a minute, and a receiver that has just had messages waits several minutes more.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -56,15 +59,17 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
 
     protected string MessagesTo(string receiver) => File.Exists(FileOf(receiver)) ? File.ReadAllText(FileOf(receiver)) : "";
 
-    protected async Task<Need> AlertAsync(string code, string? subject = null)
+    /// <param name="on">The node whose status is read. The default is the first node.</param>
+    protected async Task<Need> AlertAsync(string code, string? subject = null, Node? on = null)
     {
         Need? alert = null;
-        await WaitAsync($"the status shows {code}", async () => (alert = await FindAsync(code, subject)) is not null);
-        return alert!;
+        await WaitAsync($"the status shows {code}", async () => (alert = await FindAsync(code, subject, on)) is not null);
+        Output.WriteLine($"  {alert!.Severity}: {alert.Text} {alert.Effect} Next: {alert.Command}");
+        return alert;
     }
 
-    protected Task EndsAsync(string code, string? subject = null) =>
-        WaitAsync($"{code} has ended", async () => await FindAsync(code, subject) is null);
+    protected Task EndsAsync(string code, string? subject = null, Node? on = null) =>
+        WaitAsync($"{code} has ended", async () => await FindAsync(code, subject, on) is null);
 
     /// <summary>Waits for a condition. A call that fails during an election is repeated.</summary>
     protected async Task WaitAsync(string what, Func<Task<bool>> condition)
@@ -106,7 +111,7 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
     protected async Task SeeResolvedAsync(ExpectedAlert expected)
     {
         await EndsAsync(expected.Code, expected.Subject);
-        var resolved = $@"RESOLVED\n(- .*\n)*- (.* of )?(job )?{Regex.Escape(expected.Name)}, after ";
+        var resolved = $@"RESOLVED\n(- .*\n)*- (.* )?{Regex.Escape(expected.Name)}, after ";
         await WaitAsync($"the end of {expected.Code} is sent", () =>
             Task.FromResult(Regex.IsMatch(MessagesTo(expected.Receiver), resolved))
         );
@@ -136,12 +141,56 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
         );
     }
 
+    /// <summary>
+    /// Causes all alerts, and fixes them in order after all have been sent. Alerts of one kind then share their messages, which
+    /// keeps the growing delay between messages short.
+    /// </summary>
+    protected async Task FollowTogetherAsync(params ExpectedAlert[] alerts)
+    {
+        foreach (var alert in alerts)
+        {
+            await alert.Cause();
+        }
+
+        await Task.WhenAll(alerts.Select(alert => AlertAsync(alert.Code, alert.Subject)));
+        await AddReceiversAsync(alerts);
+        await Task.WhenAll(alerts.Select(SeeSentAsync));
+        foreach (var alert in alerts)
+        {
+            await alert.Fix();
+        }
+
+        await Task.WhenAll(alerts.Select(SeeResolvedAsync));
+    }
+
+    /// <summary>Starts all nodes that were added, and forms a cluster in which only the first node votes.</summary>
+    protected async Task FormWithObserversAsync()
+    {
+        await Task.WhenAll(Nodes.Nodes.Select(node => node.StartAsync()));
+        await Nodes.InitAsync();
+        await RunAsync(["var", "set", .. PatientSettings]);
+        foreach (var node in Nodes.Nodes.Skip(1))
+        {
+            await JoinAsync(node, "observer");
+        }
+    }
+
+    protected async Task JoinAsync(Node node, string role) =>
+        (await node.JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0], "--role", role), "--timeout", "90s")).Ok();
+
+    /// <summary>Returns the file of a component that counts as healthy as soon as it runs.</summary>
+    protected static string Component(string name, string keys) => $"component: {name}\nupdate: {{ healthy_for: 0s }}\n{keys}";
+
+    protected static string On(string node) => $"constraints: [{{ tag: node, is: {node} }}]";
+
     private string FileOf(string receiver) => Nodes[0].PathOf($"messages-{receiver}");
 
-    private async Task<Need?> FindAsync(string code, string? subject)
+    private async Task<Need?> FindAsync(string code, string? subject, Node? on = null)
     {
-        var status = await Nodes[0]
-            .Cluster.GetStatusAsync(new StatusRequest { AllAlerts = true }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
+        var status = await (on ?? Nodes[0]).Cluster.GetStatusAsync(
+            new StatusRequest { AllAlerts = true },
+            deadline: DateTime.UtcNow + Until.DefaultTimeout
+        );
         return status.Needs.FirstOrDefault(alert => alert.Code == code && (subject is null || alert.Subject == subject));
     }
 
@@ -152,13 +201,18 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
 
         public Func<Task> Fix { get; init; } = () => Task.CompletedTask;
 
+        /// <summary>If set, the receiver of an alert about a node gets only the alerts that affect this component.</summary>
+        public string? Affects { get; init; }
+
         public string Name => Subject.Split('/', 2)[1];
 
         public string Receiver => Code.Replace('_', '-');
 
         public string Filter =>
-            Subject.Split('/') is ["instance" or "component", var component, ..]
+            (Affects ?? ComponentInSubject) is { } component
                 ? $", \"kinds\": [\"{Kind}\"], \"components\": [\"{component}\"]"
                 : $", \"kinds\": [\"{Kind}\"]";
+
+        private string? ComponentInSubject => Subject.Split('/') is ["instance" or "component", var name, ..] ? name : null;
     }
 }

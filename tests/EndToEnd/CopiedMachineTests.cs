@@ -3,7 +3,6 @@ using System.Text.Json;
 using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
-using Pryvd.Model.Alerts;
 using Xunit.Abstractions;
 
 namespace EndToEnd;
@@ -209,12 +208,13 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         var rows = Rows(home);
         await home.StartAsync();
         await Until.Holds("status names the waiting instance", async () =>
-            (await home.StatusAsync()).Needs.Any(need => need.Code == AlertCode.DiskUnverified.Name)
+            (await home.StatusAsync()).Needs.Any(need => need.Code == "disk_unverified")
         );
         Assert.Equal(rows, Rows(home));
 
         (await home.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
         await WaitForWritesAsync(home);
+        Assert.DoesNotContain((await home.StatusAsync()).Needs, need => need.Code == "disk_unverified");
         await Task.WhenAll(Nodes.Nodes.Where(node => node != home).Select(node => node.StartAsync()));
         var written = Rows(home);
         await Until.Holds("standby rounds resume", () => Task.FromResult(StandbyRows(standbyNode) > written));
@@ -312,7 +312,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     /// <summary>Copies the node's disk as it is now, without the guard's runtime files.</summary>
-    private static async Task CopyAsync(Node from, Node to)
+    internal static async Task CopyAsync(Node from, Node to)
     {
         using var copy = Process.Start(
             "/bin/sh",

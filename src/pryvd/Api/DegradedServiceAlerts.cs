@@ -26,8 +26,7 @@ internal static class DegradedServiceAlerts
     /// <param name="silent">The nodes as the leader knows them, or null on another node.</param>
     public static IEnumerable<Notice> SilentNodes(ClusterState state, IReadOnlyList<NodeId>? silent)
     {
-        var nodes =
-            silent?.Select(id => state.Nodes.Find(id))
+        var nodes = silent?.Select(id => state.Nodes.Find(id))
             ?? state
                 .Incidents.Values.Where(incident => incident.IsOpen && incident.Code == AlertCode.NodeUnreachable.Name)
                 .Select(incident => state.Nodes.FindActive(incident.ToNotice()!.Name));

@@ -41,7 +41,10 @@ public static class FailureDetector
         {
             return new Judgement(verdicts, unresponsive.Count > 0 ? paused : null)
             {
-                Silent = [.. unresponsive.Where(node => SilenceOf(node, state, view, now) >= timing.Dead).Select(node => node.Id)],
+                Silent =
+                [
+                    .. unresponsive.Where(node => SilenceOf(node, state, view, now) >= timing.Dead).Select(node => node.Id),
+                ],
             };
         }
 

@@ -130,7 +130,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         Assert.Contains($"Install {Oldest} here", (await node.StatusAsync()).Problem, StringComparison.Ordinal);
     }
 
-    private static string Old(string release = Release)
+    internal static string Old(string release = Release)
     {
         var old = Path.Combine(
             Environment.GetEnvironmentVariable("PRYVD_RELEASES")
