@@ -150,8 +150,8 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         }
 
         await Task.WhenAll(Nodes.Nodes.Select(node => node.StartAsync()));
-        (await Nodes[1].JoinAsync(Nodes[0], await Nodes.InitAsync())).Ok();
-        (await Nodes[2].JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]))).Ok();
+        (await Nodes[1].JoinAsync(Nodes[0], await Nodes.InitAsync(), TestCluster.JoinTimeout)).Ok();
+        (await Nodes[2].JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]), TestCluster.JoinTimeout)).Ok();
         await Nodes.VotersAsync(3);
     }
 
