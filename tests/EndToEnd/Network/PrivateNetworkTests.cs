@@ -82,15 +82,15 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         await JoinAsync(1);
         Block(1, "udp dport 7411 drop");
         Lab.Network.Ip(1, "route", "add", "10.74.5.0/24", "dev", "host0");
-        Lab.Network.Ip(0, "link", "add", "pryvd0", "type", "bridge");
+        Lab.Network.Ip(1, "link", "add", "pryvd0", "type", "bridge");
         (await Nodes[0].Cli("network", "enable", "--yes", "--range", "10.74.0.0/16")).Refused(
             1,
             "n2 receives nothing on UDP port 7411 from n1",
             "n2: 10.74.0.0/16 overlaps 10.74.5.0/24",
-            "n1: another program uses the interface name pryvd0",
+            "n2: another program uses the interface name pryvd0",
             "nothing was changed"
         );
-        Lab.Network.Ip(0, "link", "delete", "pryvd0");
+        Lab.Network.Ip(1, "link", "delete", "pryvd0");
         (await Nodes[0].Cli("network", "enable", "--range", "8.8.0.0/16")).Refused(1, "private /16");
         Assert.False((await Nodes[0].CliJson("network", "status")).Ok().Json.GetProperty("enabled").GetBoolean());
         Block(1, "");
