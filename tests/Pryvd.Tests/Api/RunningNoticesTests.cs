@@ -242,14 +242,7 @@ public sealed class RunningNoticesTests
     [Fact]
     public void Status_does_not_name_instances_whose_other_copy_has_taken_over()
     {
-        var world = new PlanWorld();
-        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Wait) with { Replicas = 2, Exclusive = true });
-        world.Settle();
-        var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
-        world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
-        world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
+        var (world, primary) = WorldWithDeadPrimary();
         Assert.EndsWith(
             "is dead and had the primary of db/0; another replica takes over.",
             Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal),
@@ -266,14 +259,7 @@ public sealed class RunningNoticesTests
     [Fact]
     public void Status_does_not_promise_a_takeover_while_the_failover_is_blocked()
     {
-        var world = new PlanWorld();
-        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Wait) with { Replicas = 2, Exclusive = true });
-        world.Settle();
-        var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
-        world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
-        world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
+        var (world, primary) = WorldWithDeadPrimary();
         world.Change(primary.Instance, blocked => blocked with { AwaitingMs = long.MaxValue });
 
         Assert.Contains("cannot run until that node is back", Assert.Single(Outages(world)), StringComparison.Ordinal);
@@ -297,4 +283,17 @@ public sealed class RunningNoticesTests
 
     private static IEnumerable<string> Outages(PlanWorld world) =>
         RunningNotices.Collect(world.State, world.Input.TimeMs).Where(notice => notice.IsOutage).Select(notice => notice.Text);
+
+    private static (PlanWorld World, Assignment Primary) WorldWithDeadPrimary()
+    {
+        var world = new PlanWorld();
+        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
+        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
+        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Wait) with { Replicas = 2, Exclusive = true });
+        world.Settle();
+        var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
+        world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
+        world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
+        return (world, primary);
+    }
 }
