@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Pryvd.Hosting;
@@ -37,14 +38,13 @@ internal static class Manifests
 
     public static string Digest(TreeEntry root, ManifestDetail detail)
     {
-        using var hash = SHA256.Create();
-        var hashing = new CryptoStream(Stream.Null, hash, CryptoStreamMode.Write);
-        using (var writer = new BinaryWriter(new BufferedStream(hashing, BufferBytes)))
+        var hash = new XxHash128();
+        using (var writer = new BinaryWriter(new BufferedStream(new HashingStream(hash), BufferBytes)))
         {
             Write(writer, root, detail);
         }
 
-        return Convert.ToHexStringLower(hash.Hash!);
+        return Convert.ToHexStringLower(hash.GetCurrentHash());
     }
 
     /// <summary>

@@ -4,9 +4,6 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Snapshots;
 
-/// <summary>A part of a file, from <paramref name="Start"/> up to but excluding <paramref name="End"/>.</summary>
-internal readonly record struct ByteRange(long Start, long End);
-
 /// <summary>Creates reflinks (disk blocks shared between files), and finds the blocks that two files no longer share.</summary>
 internal static class Reflinks
 {
@@ -62,49 +59,12 @@ internal static class Reflinks
         ParallelLoop.Run(regions.Length, Environment.ProcessorCount, number =>
         {
             var region = new ByteRange(number * RegionBytes, Math.Min(length, (number + 1) * RegionBytes));
-            regions[number] = FindUnshared(Extents(file, region), Extents(reference, region), region);
+            regions[number] = Extents.FindUnshared(ReadExtents(file, region), ReadExtents(reference, region), region);
         });
         return [.. regions.SelectMany(ranges => ranges)];
     }
 
-    private static List<ByteRange> FindUnshared(List<Extent> extents, List<Extent> references, ByteRange region)
-    {
-        var unshared = new List<ByteRange>();
-        var position = region.Start;
-        for (int i = 0, j = 0; i < extents.Count && j < references.Count; )
-        {
-            var (one, other) = (extents[i], references[j]);
-            var start = Math.Max(position, Math.Max(one.Start, other.Start));
-            var end = Math.Min(region.End, Math.Min(one.End, other.End));
-            if (start < end && one.Shift == other.Shift)
-            {
-                if (position < start)
-                {
-                    unshared.Add(new ByteRange(position, start));
-                }
-
-                position = end;
-            }
-
-            if (one.End <= other.End)
-            {
-                i++;
-            }
-            else
-            {
-                j++;
-            }
-        }
-
-        if (position < region.End)
-        {
-            unshared.Add(new ByteRange(position, region.End));
-        }
-
-        return unshared;
-    }
-
-    private static List<Extent> Extents(SafeFileHandle file, ByteRange region)
+    private static List<Extent> ReadExtents(SafeFileHandle file, ByteRange region)
     {
         var extents = new List<Extent>();
         var buffer = new byte[(HeaderWords + (ExtentsPerCall * ExtentWords)) * sizeof(long)];
@@ -118,7 +78,7 @@ internal static class Reflinks
                 region = region with { Start = logical + length };
                 if ((flags & ~HarmlessFlags) == 0)
                 {
-                    extents.Add(new Extent(logical, logical + length, physical - logical));
+                    extents.Add(new Extent(logical, logical + length, Area: 0, physical - logical));
                 }
             }
         }
@@ -136,7 +96,4 @@ internal static class Reflinks
             ? (int)(words[2] >> 32)
             : throw new IOException($"The extents of a file could not be read: {Libc.LastError()}.");
     }
-
-    /// <param name="Shift">The address on the disk minus the offset in the file.</param>
-    private readonly record struct Extent(long Start, long End, long Shift);
 }

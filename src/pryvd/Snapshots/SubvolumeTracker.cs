@@ -19,6 +19,15 @@ internal sealed class SubvolumeTracker(DiskFolder previous) : IBlockTracker
         var names = path.Split('/');
         names[^1] = known.Name;
         using var reference = previous.OpenBelow(names);
-        return reference is null ? null : new BlockSet(Reflinks.FindUnshared(file, reference, stat.Length));
+        if (reference is null)
+        {
+            return null;
+        }
+
+        return new BlockSet(
+            BtrfsExtents.AreReadable(file)
+                ? Extents.FindUnshared(BtrfsExtents.Read(file), BtrfsExtents.Read(reference), new ByteRange(0, stat.Length))
+                : Reflinks.FindUnshared(file, reference, stat.Length)
+        );
     }
 }

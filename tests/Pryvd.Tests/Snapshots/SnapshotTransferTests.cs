@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.IO.MemoryMappedFiles;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
@@ -107,6 +108,44 @@ public sealed class SnapshotTransferTests
             [
                 .. Enumerable.Range(0, (40 << 20) / Page).Where(block => ((blocks.MaskOf(block / 64) >> (block % 64)) & 1) == 1),
             ];
+        }
+    }
+
+    [DiskTheory]
+    [InlineData("none")]
+    [InlineData("zlib")]
+    public void Btrfs_snapshots_show_which_blocks_have_changed_even_in_compressed_files(string compression)
+    {
+        const int blocks = 5_000;
+        using var disk = new PrivateDisk("btrfs");
+        var home = $"{disk.Folder}/home";
+        Subvolumes.CreateFolder(home);
+        SnapshotLab.Run([.. disk.Enter, "btrfs", "property", "set", $"{disk.Shared}/../direct/home", "compression", compression]);
+        File.WriteAllBytes($"{home}/table", [.. Enumerable.Range(0, blocks * Page).Select(offset => (byte)(offset % 251))]);
+        using var file = File.OpenHandle($"{home}/table", FileMode.Open, FileAccess.ReadWrite);
+        Assert.True(Subvolumes.TrySnapshot(home, $"{disk.Folder}/0"));
+
+        // More extents than one request returns.
+        var written = Enumerable.Range(0, 2_000).Select(number => (number * 2) + 500).ToList();
+        written.ForEach(block => RandomAccess.Write(file, [1], (long)block * Page));
+        Assert.Equal(written, ChangedInSnapshot(1));
+        Assert.Empty(ChangedInSnapshot(2));
+
+        // A hole has no extent, and a reflink moves old blocks to another offset.
+        Assert.Equal(0, Libc.Allocate((int)file.DangerousGetHandle(), Libc.PunchHole, 3 * Page, Page));
+        ReadOnlySpan<long> range = [file.DangerousGetHandle(), 9 * Page, Page, 7 * Page];
+        const uint cloneRange = 0x4020940d;
+        Assert.Equal(0, Libc.Ioctl(file, cloneRange, MemoryMarshal.AsBytes(range).ToArray()));
+        Assert.Equal([3, 7], ChangedInSnapshot(3));
+
+        List<int> ChangedInSnapshot(int number)
+        {
+            Assert.True(Subvolumes.TrySnapshot(home, $"{disk.Folder}/{number}"));
+            using var previous = DiskFolder.Open($"{disk.Folder}/{number - 1}");
+            using var table = File.OpenHandle($"{disk.Folder}/{number}/table");
+            var known = new TreeEntry("table", DiskEntry.FileKind, default);
+            var changed = new SubvolumeTracker(previous).FindChanged("table", table, DiskFolder.StatHandle(table), known)!;
+            return [.. Enumerable.Range(0, blocks).Where(block => ((changed.MaskOf(block / 64) >> (block % 64)) & 1) == 1)];
         }
     }
 
