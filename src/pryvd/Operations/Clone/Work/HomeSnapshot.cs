@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Backup.Snapshots;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
@@ -32,12 +34,17 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
             throw new DirectoryNotFoundException($"{paths.Home(instance)} does not exist");
         }
 
+        await using var driver = new GuardDriver(paths.Data);
+        if (TrySnapshotSubvolume(driver, folder))
+        {
+            return;
+        }
+
         DurableFile.CreateFolder(folder);
 
         // A clone must not share any file with the original instance. TreeCopy hard-links only files older than the given date,
         // so passing the Unix epoch disables hard links.
         var tree = new TreeCopy(paths.Home(instance), folder, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch);
-        await using var driver = new GuardDriver(paths.Data);
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             CopyWhileRunning(tree, cancel);
@@ -59,6 +66,29 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
             $"the last changes could not be copied within the pause limit of {JobMessages.Time(pauseLimit)}. "
                 + $"Raise {SettingRule.PauseLimitMs.Key}, or clone an earlier copy with --at"
         );
+    }
+
+    /// <returns>False if the home is no Btrfs subvolume or no pause was short enough. Nothing is created then.</returns>
+    private bool TrySnapshotSubvolume(GuardDriver driver, string folder)
+    {
+        var (home, isTaken) = (paths.Home(instance), false);
+        var pause = new InstancePause(driver, instance, pauseLimit, home);
+        for (var attempt = 1; attempt <= MaxAttempts && Subvolumes.CanSnapshot(home); attempt++)
+        {
+            try
+            {
+                // Flush the file system now, so that little is left to flush while the instance is paused.
+                DurableFile.FlushAll(home);
+                pause.Run(_ => isTaken = Subvolumes.TrySnapshot(home, folder));
+                return isTaken;
+            }
+            catch (SnapshotException)
+            {
+                CopyStore.Delete(folder);
+            }
+        }
+
+        return false;
     }
 
     private static void CopyWhileRunning(TreeCopy tree, CancellationToken cancel)
