@@ -45,13 +45,18 @@ internal sealed class StandbyHistory(AgentContext context)
             _upToDate.TryRemove(instance, out _);
         }
 
+        // The alert of a failed snapshot stays until the next attempt.
+        if (_delays.TryGetValue(instance, out var wait) && Stopwatch.GetElapsedTime(wait.Ended) < wait.Delay)
+        {
+            return;
+        }
+
+        var began = Stopwatch.GetTimestamp();
         try
         {
             if (standby.Complete is { } complete && IsDue(instance, complete.MomentMs))
             {
-                var began = Stopwatch.GetTimestamp();
                 await SnapshotAsync(instance, standby, complete, cancel);
-                _delays[instance] = (Stopwatch.GetTimestamp(), StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began)));
             }
 
             _lastErrors.TryRemove(instance, out _);
@@ -74,6 +79,8 @@ internal sealed class StandbyHistory(AgentContext context)
                 new NodeWarning(NodeWarningKind.HistoryFailed, $"{instance}") { Detail = failure.Message }
             );
         }
+
+        _delays[instance] = (Stopwatch.GetTimestamp(), StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began)));
     }
 
     /// <summary>
@@ -106,9 +113,7 @@ internal sealed class StandbyHistory(AgentContext context)
             _upToDate.TryGetValue(instance, out var last)
             && timeMs - last.TimeMs < IdleIntervalMs
             && Directory.Exists(last.Folder);
-        var isDelayed = _delays.TryGetValue(instance, out var wait) && Stopwatch.GetElapsedTime(wait.Ended) < wait.Delay;
         return !isCovered
-            && !isDelayed
             && CopyPolicy.HistoryMs(context.Session.Store.Read().State) > 0
             && !CopyRetention.IsShortForHistory(context.Self.Paths);
     }

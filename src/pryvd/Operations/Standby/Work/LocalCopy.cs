@@ -29,8 +29,8 @@ internal static class LocalCopy
     /// </summary>
     /// <param name="driver">Runs the command. If null, the command runs as a child of this daemon.</param>
     /// <param name="to">The destination, which must not exist yet.</param>
-    /// <returns>False if the file system cannot share blocks or is full. In that case nothing is left at the
-    /// destination.</returns>
+    /// <returns>False if the file system cannot share blocks.</returns>
+    /// <exception cref="WorkException">Copying failed. Nothing is left at the destination.</exception>
     public static async Task<bool> TryShareAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
         if (!Reflinks.AreSupported(Path.GetDirectoryName(to)!))
@@ -38,15 +38,8 @@ internal static class LocalCopy
             return false;
         }
 
-        try
-        {
-            await CopyAsync(driver, from, to, "--reflink=always", cancel);
-            return true;
-        }
-        catch (WorkException)
-        {
-            return false;
-        }
+        await CopyAsync(driver, from, to, "--reflink=always", cancel);
+        return true;
     }
 
     private static async Task CopyAsync(IDriver? driver, string from, string to, string reflink, CancellationToken cancel)

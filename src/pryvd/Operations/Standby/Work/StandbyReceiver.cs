@@ -139,7 +139,14 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
         else if (!Directory.Exists(path))
         {
             File.Delete(ManifestOf(tree));
-            _ = LocalCopy.TryShareAsync(driver: null, complete, path, CancellationToken.None).GetAwaiter().GetResult();
+            try
+            {
+                _ = LocalCopy.TryShareAsync(driver: null, complete, path, CancellationToken.None).GetAwaiter().GetResult();
+            }
+            catch (WorkException)
+            {
+                // Sharing blocks only saves space. Without it, the files are copied into an empty folder.
+            }
         }
     }
 
