@@ -36,7 +36,7 @@ internal static class ComponentHistory
                 var outcome = item.Fate;
                 if (outcome == Open)
                 {
-                    outcome = item == history.Versions[0] && history.Deleted is null ? "present" : "";
+                    outcome = item == history.Versions[0] && history.Deleted is null ? "current" : "";
                 }
 
                 table.Row(
