@@ -8,7 +8,6 @@ namespace Pryvd.Hosting;
 [SupportedOSPlatform("linux")]
 public sealed record FileStat(uint Owner, uint Group, UnixFileMode Mode, bool IsSocket = false)
 {
-    private const int CurrentFolder = -100;
     private const int EmptyPath = 0x1000;
     private const uint BasicStats = 0x7ff;
 
@@ -61,7 +60,7 @@ public sealed record FileStat(uint Owner, uint Group, UnixFileMode Mode, bool Is
     public static FileStat? FromPath(string path)
     {
         var record = new byte[RecordBytes];
-        if (Libc.Statx(CurrentFolder, path, Libc.SymlinkNoFollow, BasicStats, record) == 0)
+        if (Libc.Statx(Libc.CurrentFolder, path, Libc.SymlinkNoFollow, BasicStats, record) == 0)
         {
             return Read(record);
         }

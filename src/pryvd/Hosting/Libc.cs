@@ -11,6 +11,9 @@ namespace Pryvd.Hosting;
 [SupportedOSPlatform("linux")]
 internal static class Libc
 {
+    /// <summary>AT_FDCWD: relative paths start at the working directory.</summary>
+    public const int CurrentFolder = -100;
+
     /// <summary>The errno returned when another process holds the lock.</summary>
     public const int WouldBlock = 11;
 
@@ -56,6 +59,15 @@ internal static class Libc
     /// <summary>Flushes the whole file system that contains the file.</summary>
     [DllImport(Library, EntryPoint = "syncfs", SetLastError = true)]
     public static extern int FlushAll(SafeFileHandle file);
+
+    [DllImport(Library, EntryPoint = "renameat2", SetLastError = true)]
+    public static extern int Rename(
+        int fromFolder,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string from,
+        int toFolder,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string to,
+        uint flags
+    );
 
     [DllImport(Library, EntryPoint = "open", SetLastError = true)]
     public static extern SafeFileHandle Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);

@@ -30,12 +30,21 @@ internal static class Subvolumes
     /// <remarks>If the parent folder does not exist yet, an ordinary folder is created instead of a subvolume.</remarks>
     public static void CreateFolder(string folder)
     {
-        if (!Path.Exists(folder) && TryRequest(CreateRequest, folder, source: null))
+        TryCreate(folder);
+        DurableFile.CreateFolder(folder);
+    }
+
+    /// <summary>Creates an empty subvolume that only its owner can enter.</summary>
+    /// <returns>False if the path exists, or its parent is not a folder on Btrfs.</returns>
+    public static bool TryCreate(string folder)
+    {
+        if (Path.Exists(folder) || !TryRequest(CreateRequest, folder, source: null))
         {
-            File.SetUnixFileMode(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            return false;
         }
 
-        DurableFile.CreateFolder(folder);
+        File.SetUnixFileMode(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        return true;
     }
 
     /// <summary>

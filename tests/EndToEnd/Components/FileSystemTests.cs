@@ -61,6 +61,87 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
     }
 
     [LabFact("mkfs.btrfs")]
+    [Trait("requirement", "S8")]
+    public async Task S8_a_plain_home_on_Btrfs_becomes_a_subvolume_at_a_restart_unless_it_is_in_use()
+    {
+        var disk = Own(new PrivateDisk("btrfs"));
+        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
+        var home = HomeOn(first);
+        string OnDisk(string script) => Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", $"cd {home}/..; {script}"]).Trim();
+        await Task.WhenAll(first.StartAsync(), second.StartAsync());
+        var token = await Nodes.InitAsync();
+        await ApplyAsync(first);
+        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
+        await RequireStandbysAsync(second);
+
+        // The home becomes a plain folder, as 0.4 made it. A daemon that dies after the exchange leaves the previous home behind.
+        (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
+        OnDisk("mkdir 0/odd; cd 0/odd; echo x >tool; chmod 4755 tool; ln tool same; ln -s tool link");
+        OnDisk("cp -a 0 plain; mv 0 old; mv plain 0; rm -r old; mkdir 0.subvolume; echo earlier >0.subvolume/data");
+        const string describe = "cd 0/odd; stat -c '%A %h %s %y %N' *";
+        var described = OnDisk(describe);
+
+        // Both a shell and a container with a bind mount would go on writing to the previous folder.
+        var elsewhere = Directory.CreateDirectory(first.PathOf("elsewhere")).FullName;
+        await StartWhileUsedAsync("start", $"cd {home}/odd", "/odd");
+        await StartWhileUsedAsync("restart", $"mount --bind {home} {elsewhere} && cd {elsewhere}", "/elsewhere");
+
+        Assert.NotEqual("256", OnDisk("stat -c %i 0"));
+        Assert.Equal("earlier", OnDisk("cat 0.former-1/data"));
+        await RequireStandbysAsync(second);
+
+        // A daemon that dies before the exchange leaves an unfinished copy behind. Each restart tries again, because the node's
+        // own disk usage scan also counts as a user of the home.
+        OnDisk("btrfs subvolume create 0.subvolume; touch 0.subvolume/unfinished");
+        var written = Acknowledged(home);
+        await Until.Holds(
+            "the home is a subvolume",
+            async () =>
+            {
+                await StartAsync("restart");
+                return OnDisk("stat -c %i 0") == "256";
+            },
+            Timeout
+        );
+
+        Assert.Equal(described, OnDisk(describe));
+        Assert.False(File.Exists($"{home}/unfinished") || Directory.Exists($"{home}.subvolume"));
+        Assert.InRange(Acknowledged($"{home}.former-2"), written, Acknowledged(home) - 1);
+        Assert.True(await RequireStandbysAsync(second) > written);
+        var copies = (await first.CliJson("data", "list")).Ok().Json.GetProperty("copies").EnumerateArray();
+        var previous = copies.Single(copy => $"{copy.GetProperty("folder")}".EndsWith("0.former-2", StringComparison.Ordinal));
+        Assert.Equal("replaced", previous.GetProperty("reason").GetString());
+
+        async Task StartAsync(string verb)
+        {
+            (await first.Cli("component", verb, "db", "--yes", "--timeout", "60s")).Ok();
+            var before = Acknowledged(home);
+            await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(home) > before), Timeout);
+        }
+
+        async Task StartWhileUsedAsync(string verb, string enter, string folder)
+        {
+            string[] command = ["unshare", "--mount", "--propagation", "private", "sh", "-c", $"{enter} && exec sleep 1000"];
+            using var user = Process.Start(disk.Enter[0], [disk.Enter[1], .. command]);
+            try
+            {
+                var cwd = $"/proc/{user.Id}/cwd";
+                await Until.Holds(
+                    "a process is in the home",
+                    () => Task.FromResult(new FileInfo(cwd).LinkTarget?.EndsWith(folder, StringComparison.Ordinal) == true),
+                    Timeout
+                );
+                await StartAsync(verb);
+            }
+            finally
+            {
+                user.Kill();
+                await user.WaitForExitAsync();
+            }
+        }
+    }
+
+    [LabFact("mkfs.btrfs")]
     [Trait("Length", "Long")]
     [Trait("requirement", "S8")]
     public async Task S8_a_full_image_or_a_full_disk_below_it_loses_no_data()

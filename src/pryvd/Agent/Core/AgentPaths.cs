@@ -79,6 +79,9 @@ public sealed record AgentPaths(string Data)
     /// </summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
+    /// <summary>The Btrfs subvolume that is about to replace an instance's plain data folder.</summary>
+    public string NewSubvolume(InstanceId instance) => $"{Home(instance)}.subvolume";
+
     /// <summary>
     /// Path of a standby snapshot that was taken between the two times, which are cluster times in milliseconds.
     /// </summary>

@@ -32,6 +32,23 @@ internal static class CopyStore
         DurableFile.Flush(Path.GetDirectoryName(to)!);
     }
 
+    /// <summary>Swaps the names of two folders in the same parent folder, atomically and durably.</summary>
+    public static void Exchange(string one, string other)
+    {
+        const uint exchange = 2;
+        lock (RenameLock)
+        {
+            MountTable.RequireNoMount(one);
+            MountTable.RequireNoMount(other);
+            if (Libc.Rename(Libc.CurrentFolder, one, Libc.CurrentFolder, other, exchange) != 0)
+            {
+                throw new IOException($"{one} could not be exchanged with {other}: {Libc.LastError()}.");
+            }
+        }
+
+        DurableFile.Flush(Path.GetDirectoryName(one)!);
+    }
+
     /// <summary>
     /// Deletes a temporary folder in place. For a folder whose data could still be used, call <see cref="Discard"/> instead.
     /// </summary>

@@ -8,6 +8,7 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Exec;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
+using Pryvd.Agent.Storage;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -32,6 +33,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private readonly CheckRunner _checks;
     private readonly ConfigurationWatcher _configurationWatcher;
     private readonly RemovedUserCleaner _removedUsers;
+    private readonly SubvolumeConverter _subvolumes;
     private readonly SemaphoreSlim _driverCalls = new(MaxConcurrentDriverCalls);
     private readonly SemaphoreSlim _versions = new(MaxConcurrentInstalls);
     private readonly SemaphoreSlim _images = new(MaxConcurrentInstalls);
@@ -43,6 +45,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         (_context, _post, _stop) = (context, post, stop);
         _removedUsers = RemovedUserCleaner.Create(context);
+        _subvolumes = new SubvolumeConverter(context);
         _configurationWatcher = new ConfigurationWatcher(
             context.Session.Store,
             context.GetSelf,
@@ -148,16 +151,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 RunInBackground(effect, () => NotifyReloadAsync(reload));
                 break;
             case AgentEffect.Follow follow:
-                RunInBackground(effect, async () =>
-                    await _post(
-                        new AgentEvent.RoleTaken(
-                            follow.Assignment.Instance,
-                            null,
-                            follow.RoleKey,
-                            await RoleHooks.FollowAsync(_context.Hooks, follow.Assignment, _stop)
-                        )
-                    )
-                );
+                RunInBackground(effect, () => _subvolumes.ExcludeAsync(follow.Assignment.Instance, () => FollowAsync(follow)));
                 break;
             case AgentEffect.ChangeRole change:
                 RunInBackground(effect, async () =>
@@ -223,9 +217,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.CreateFolder folder:
                 RunInBackground(
                     effect,
-                    _folderQueue.Enqueue($"{folder.Assignment.Instance.Parent}", () =>
-                        _post(CreateFolder(folder.Assignment)).AsTask()
-                    )
+                    _folderQueue.Enqueue($"{folder.Assignment.Instance.Parent}", () => PrepareFolderAsync(folder.Assignment))
                 );
                 break;
             case AgentEffect.InstallVersion version:
@@ -235,7 +227,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 RunInBackground(effect, () => DriverAsync(ListAsync));
                 break;
             case AgentEffect.Start start:
-                RunInBackground(effect, () => StartAsync(start));
+                RunInBackground(effect, () => _subvolumes.ExcludeAsync(start.Request.Instance, () => StartAsync(start)));
                 break;
             case AgentEffect.Stop stop:
                 RunInBackground(effect, () =>
@@ -365,6 +357,23 @@ internal sealed class EffectRunner : IAsyncDisposable
                 return Task.CompletedTask;
             }));
 
+    private async Task FollowAsync(AgentEffect.Follow follow)
+    {
+        var error = await RoleHooks.FollowAsync(_context.Hooks, follow.Assignment, _stop);
+        await _post(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, error));
+    }
+
+    private async Task PrepareFolderAsync(Assignment assignment)
+    {
+        var result = CreateFolder(assignment);
+        if (result is AgentEvent.FolderCreated)
+        {
+            await _subvolumes.TryConvertAsync(assignment.Instance.Parent, _stop);
+        }
+
+        await _post(result);
+    }
+
     private AgentEvent CreateFolder(Assignment assignment)
     {
         try
@@ -435,6 +444,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
 
         var instance = cleanUp.Instance.Parent;
+        _subvolumes.CleanUp(instance);
         var hasMoved = _context.Session.Store.Read().State.Running.Assignments.Find(instance) is { HomeJob: > 0 };
         if (_context.Folders.CleanUp(instance) is { } home && !hasMoved)
         {
