@@ -1,5 +1,5 @@
 """Measures standby rounds between two nodes whose homes are on loop devices. Requires root. See ../DESIGN.md."""
-import argparse, contextlib, dataclasses, glob, json, math, os, queue, re, shutil, signal, socket, subprocess, sys
+import argparse, contextlib, dataclasses, glob, json, math, os, queue, re, resource, shutil, signal, socket, subprocess, sys
 import tempfile, threading, time
 
 BLOCK = 8192
@@ -323,6 +323,18 @@ def changed_bytes(old, new):
     return total
 
 
+def btrfs_send_seconds(old, new):
+    """Returns the CPU time in which the tools of Btrfs pass the same changes through a pipe, without network or encryption."""
+    def used():
+        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+    folder = f"{os.path.dirname(old)}/peer"
+    run(f"mkdir -p {folder}/received && btrfs subvolume snapshot -r {old} {folder}/old && btrfs subvolume snapshot -r {new} {folder}/new")
+    before = used()
+    run(["bash", "-o", "pipefail", "-c", f"btrfs -q send -p {folder}/old {folder}/new | btrfs -q receive {folder}/received"])
+    return used() - before
+
+
 def preload(home, tree, file_system):
     os.makedirs(os.path.dirname(tree))
     run(f"{'btrfs subvolume create' if file_system == 'btrfs' else 'mkdir'} {tree}")
@@ -371,7 +383,10 @@ def measure_case(workload, file_systems, folder):
     assert all(item.is_complete for item in rounds), "a round has failed"
     tree = json.loads(read(f"{copies}/whole"))["Tree"]
     if transactions:
-        changed = changed_bytes(f"{copies}/{'b' if tree == 'a' else 'a'}", f"{copies}/{tree}")
+        old, new = f"{copies}/{'b' if tree == 'a' else 'a'}", f"{copies}/{tree}"
+        if (second or first) == "btrfs":
+            report(f"last round with btrfs send and receive: {btrfs_send_seconds(old, new):.1f} CPU seconds")
+        changed = changed_bytes(old, new)
         report(f"last round: {changed / 1e6:,.1f} MB of changed blocks; sent / changed = {rounds[-1].sent / changed:.2f}")
     report(work.verify(f"{copies}/{tree}"))
 
