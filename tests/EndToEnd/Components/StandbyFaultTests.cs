@@ -75,8 +75,9 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         await SetUpAsync(one, two, three ?? Habitat.Plain);
         for (var seed = first; seed < first + count; seed++)
         {
-            // Seven and four are coprime, so 28 consecutive seeds cover every victim at every step.
-            var (victim, step, database) = ((Victim)(seed % 7), (Step)(seed % 4), Databases[seed / 2 % Databases.Length]);
+            // Seven and four are coprime, so 28 consecutive seeds cover every victim at every step. The databases take
+            // turns, four seeds at a time.
+            var (victim, step, database) = ((Victim)(seed % 7), (Step)(seed % 4), Databases[seed / 4 % Databases.Length]);
             var delay = new Random(seed).Next(MaxDelayMs);
             Output.WriteLine($"SEED={seed}: {victim} dies {delay} ms after {step}, in a round of {database}");
             var began = Stopwatch.GetTimestamp();
