@@ -69,7 +69,7 @@ public sealed class ChangingTreeTests : IAsyncLifetime
             await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
             await RunAsync("make", $"{seed}", home);
             await CopyAsync(seed, home, copy);
-            return await RunAsync("compare", home, copy);
+            return await RsyncDifferences.UnexpectedAsync(await RunAsync("compare", home, copy));
         }
         catch (WorkException failure)
         {

@@ -298,7 +298,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
             File.SetLastWriteTimeUtc($"{folder}/{HomeMarker.FileName}", DateTime.UnixEpoch);
         }
 
-        return await RunAsync("compare", snapshot, tree);
+        return await RsyncDifferences.UnexpectedAsync(await RunAsync("compare", snapshot, tree));
     }
 
     private static Process Start(params string[] arguments) =>
