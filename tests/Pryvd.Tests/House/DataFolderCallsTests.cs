@@ -1,4 +1,5 @@
 using Mono.Cecil;
+using Pryvd.Hosting;
 
 namespace Pryvd.Tests.House;
 
@@ -11,7 +12,7 @@ public sealed class DataFolderCallsTests
     [
         "System.IO.Directory.Move",
         "System.IO.DirectoryInfo.MoveTo",
-        "Pryvd.Hosting.WholeFolder.Delete",
+        $"{typeof(DirectoryTree).FullName}.{nameof(DirectoryTree.Delete)}",
     ];
 
     /// <summary>Besides the store: these delete the output of jobs and the lists of a take-over, which are no copies.</summary>
