@@ -145,10 +145,14 @@ test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 
 # Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian
-# and takes several hours.
+# and takes several hours, so it continues after a failure. TEST_JOBS=4 runs four groups of real daemons at once instead of two.
 test-all:
-	TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run
-	$(MAKE) --no-print-directory e2e-disks e2e-setup e2e-deploy e2e-mesh e2e-systems e2e-copies observers MADE=1
+	@TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run || failed=.ci/run; \
+	for suite in e2e-disks e2e-setup e2e-deploy e2e-mesh e2e-systems e2e-copies observers; do \
+	  $(MAKE) --no-print-directory $$suite MADE=1 || failed="$$failed $$suite"; \
+	done; \
+	if [ -n "$$failed" ]; then echo "These parts failed:" $$failed; exit 1; fi; \
+	echo "All parts passed."
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace

@@ -2,8 +2,8 @@
 # Runs the tests with real daemons, except those of 'make test'. Called by run.sh, which exports 'run', $results and
 # $configuration.
 # The daemons use fixed addresses and spend much time waiting. If root can create network namespaces, two groups of tests therefore
-# run in parallel, each in its own namespace. They use the published program, which starts faster. The package and machine tests
-# then run too. TEST_SECONDS limits the total duration of the groups; schedule.py describes which are selected.
+# run in parallel (or TEST_JOBS groups), each in its own namespace. They use the published program, which starts faster. The package
+# and machine tests then run too. TEST_SECONDS limits the total duration of the groups; schedule.py describes which are selected.
 set -uo pipefail
 failed=0
 if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null || ! unshare --net true; then
@@ -40,6 +40,6 @@ run_isolated() {
   unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2"
 }
 export -f run_isolated
-xargs -P 2 -L 1 bash -c 'run_isolated "$@"' - <<<"$groups" || failed=1
+xargs -P "${TEST_JOBS:-2}" -L 1 bash -c 'run_isolated "$@"' - <<<"$groups" || failed=1
 make --no-print-directory -k packages-test e2e-machines MADE=1 NUMBERS="$results" || failed=1
 exit $failed
