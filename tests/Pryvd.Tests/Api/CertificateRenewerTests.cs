@@ -58,6 +58,7 @@ public sealed class CertificateRenewerTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_clock_that_leaps_ahead_renews_nothing()
     {
         await using var node = await TestNode.InitAsync();

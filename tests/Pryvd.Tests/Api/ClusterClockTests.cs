@@ -9,6 +9,7 @@ public sealed class ClusterClockTests
     [Theory]
     [InlineData(400)]
     [InlineData(-3650)]
+    [Trait("Length", "Slow")]
     public async Task Events_and_tokens_outlive_a_clock_that_is_wrong_for_a_while(int days)
     {
         await using var node = await TestNode.InitAsync();
@@ -44,6 +45,7 @@ public sealed class ClusterClockTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Time_that_was_ahead_for_long_is_set_back_once_the_clocks_have_been_right_for_an_hour()
     {
         await using var node = await TestNode.InitAsync();

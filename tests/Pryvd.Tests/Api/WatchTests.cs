@@ -15,6 +15,7 @@ public sealed class WatchTests
     private static readonly WatchLimits Short = new(3, TimeSpan.FromSeconds(2));
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_slow_reader_is_disconnected_with_its_position_and_does_not_affect_others()
     {
         const int count = 2_000;

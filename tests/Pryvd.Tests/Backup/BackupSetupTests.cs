@@ -39,6 +39,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
     }
 
     [ResticFact]
+    [Trait("Length", "Slow")]
     public async Task A_new_repository_gets_nightly_backups_unless_the_schedule_is_none()
     {
         Assert.Contains(
@@ -93,6 +94,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
 
     /// <summary>The folder's name may be misspelled, or its disk may not be mounted.</summary>
     [ResticFact]
+    [Trait("Length", "Slow")]
     public async Task A_folder_that_had_to_be_created_is_reported()
     {
         var made = await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("plcae"));
@@ -140,6 +142,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
     }
 
     [ResticFact]
+    [Trait("Length", "Slow")]
     public async Task The_password_in_a_repository_address_is_encrypted_and_not_shown()
     {
         // restic treats this as a folder, but it has the form of a server URL.

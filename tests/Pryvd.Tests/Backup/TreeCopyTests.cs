@@ -25,6 +25,7 @@ public sealed class TreeCopyTests : IDisposable
 
     [ProgramFact("python3", asRoot: true)]
     [Trait("requirement", "S5")]
+    [Trait("Length", "Slow")]
     public async Task S5_a_copy_equals_the_folder_at_the_time_its_program_was_frozen()
     {
         var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));

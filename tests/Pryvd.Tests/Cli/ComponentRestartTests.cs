@@ -84,6 +84,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task R5_the_timeout_limits_how_long_an_instance_may_take_to_become_healthy()
     {
         await Running("healthy", "healthy");

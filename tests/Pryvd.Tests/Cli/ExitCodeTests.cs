@@ -34,6 +34,7 @@ public sealed class ExitCodeTests
     [InlineData(false, "", 3)]
     [InlineData(true, "", 3)]
     [InlineData(true, "n1", 1)]
+    [Trait("Length", "Slow")]
     public async Task A_timeout_is_blamed_on_a_missing_leader_only_if_the_status_confirms_it(bool quorum, string leader, int exit)
     {
         await using var daemon = await FakeDaemon.Started();

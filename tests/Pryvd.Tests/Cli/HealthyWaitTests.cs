@@ -38,6 +38,7 @@ public sealed class HealthyWaitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Apply_fails_when_its_update_is_halted_or_replaced_by_a_newer_version()
     {
         await using var daemon = await StartDaemon();
@@ -174,6 +175,7 @@ public sealed class HealthyWaitTests : IDisposable
 
     /// <summary>The stop must be complete because the operator may copy the data next.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_stop_waits_until_the_instances_have_exited_and_names_the_unreachable_ones()
     {
         await using var daemon = await StartDaemon();
@@ -213,6 +215,7 @@ public sealed class HealthyWaitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_delete_waits_until_the_component_is_gone_or_only_lost_nodes_have_it()
     {
         await using var daemon = await StartDaemon();
@@ -303,6 +306,7 @@ public sealed class HealthyWaitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Apply_says_what_it_waited_for_when_it_times_out()
     {
         await using var daemon = await StartDaemon();
@@ -348,6 +352,7 @@ public sealed class HealthyWaitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Scale_explains_early_why_an_instance_has_no_node_and_keeps_waiting()
     {
         await using var daemon = await StartDaemon();
@@ -399,6 +404,7 @@ public sealed class HealthyWaitTests : IDisposable
     [Theory]
     [InlineData("failed", "is failed on n1")]
     [InlineData("healthy", "runs on n1, but file a.conf could not be made anew")]
+    [Trait("Length", "Slow")]
     public async Task A_template_over_a_limit_is_refused_at_once(string state, string missing)
     {
         await using var daemon = await StartDaemon();
@@ -414,6 +420,7 @@ public sealed class HealthyWaitTests : IDisposable
 
     /// <summary>The node renders the files shortly after it receives the new version.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_file_that_cannot_be_rendered_is_reported_although_the_instance_was_healthy_at_first()
     {
         await using var daemon = await StartDaemon();

@@ -86,6 +86,7 @@ public sealed class TopTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Top_exits_at_the_timeout()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());

@@ -94,6 +94,7 @@ public sealed class WatchTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_watch_fails_if_the_daemon_is_down_at_the_timeout()
     {
         await using var daemon = await FakeDaemon.Started();
@@ -109,6 +110,7 @@ public sealed class WatchTests
     [Theory]
     [InlineData("event watch --since 1:1:0 --timeout 3s")]
     [InlineData("logs core/0 -f --timeout 3s")]
+    [Trait("Length", "Slow")]
     public async Task A_watch_exits_successfully_at_the_timeout(string line)
     {
         await using var daemon = await FakeDaemon.Started();

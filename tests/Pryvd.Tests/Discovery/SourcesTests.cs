@@ -118,6 +118,7 @@ public sealed class SourcesTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task An_unresponsive_name_server_times_out()
     {
         using var unresponsive = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));

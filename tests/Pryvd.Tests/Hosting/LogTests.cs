@@ -143,6 +143,7 @@ public sealed class LogTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_blocked_output_does_not_block_shutdown()
     {
         var output = new BlockingStream();

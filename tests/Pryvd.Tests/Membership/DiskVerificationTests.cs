@@ -18,6 +18,7 @@ public sealed class DiskVerificationTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Length", "Slow")]
     public async Task A_node_that_starts_alone_learns_later_whether_its_disk_is_old(bool isOld)
     {
         await using var land = await InProcessCluster.WithVotersAsync(3);

@@ -22,6 +22,7 @@ public sealed class JoinTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_peer_that_never_answers_is_skipped()
     {
         await using var cluster = await InProcessCluster.WithVotersAsync(1);

@@ -12,6 +12,7 @@ namespace Pryvd.Tests.Membership;
 public sealed class OldVoterTests
 {
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task The_only_voter_with_an_older_disk_suggests_raft_recover_and_rejoins_after_it()
     {
         var clock = new ShiftedClock();

@@ -137,6 +137,7 @@ public sealed class NotificationSchedulerTests
 
     /// <summary>The model is the set of alerts that a reader of all notifications would consider active.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public void After_any_sequence_of_failures_the_notifications_match_the_active_alerts() =>
         Check.One(Config.QuickThrowOnFailure.WithMaxTest(60), Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
             {

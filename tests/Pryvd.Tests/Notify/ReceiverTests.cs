@@ -247,6 +247,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IAs
 
     /// <summary>This test advances the clock manually.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task The_leader_sends_alerts_retries_and_reports_failed_deliveries()
     {
         _web.Answer = (503, "closed for the night");
@@ -284,6 +285,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IAs
 
     /// <summary>The setting is sealed for another variable, as it could be after a failed restore.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_receiver_whose_setting_cannot_be_read_is_named_everywhere_until_it_is_set_again()
     {
         await SetAsync("watcher", $$"""{"http": "{{_web.Address}}/watcher", "kinds": ["message"]}""");
@@ -332,6 +334,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IAs
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_silenced_alert_that_is_still_active_is_sent_when_the_silence_expires()
     {
         await SetAsync("quiet", $$"""{"http": "{{_web.Address}}/quiet", "kinds": ["machine"]}""");

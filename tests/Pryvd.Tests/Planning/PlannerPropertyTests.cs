@@ -36,6 +36,7 @@ public sealed class PlannerPropertyTests
         );
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void The_same_input_gives_the_same_plan() =>
         ForAllWorlds(
             (random, world) =>
@@ -73,6 +74,7 @@ public sealed class PlannerPropertyTests
     /// R5: changing the count, or settings that the process is not started with, restarts none of the remaining instances.
     /// </summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public void A_change_of_hot_reloadable_settings_restarts_nothing() =>
         ForAllWorlds(
             (random, world) =>

@@ -14,6 +14,7 @@ namespace Pryvd.Tests.Planning;
 public sealed class PlannerScaleTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Length", "Slow")]
     public void A_thousand_nodes_and_ten_thousand_instances_are_planned_in_one_pass()
     {
         var world = Filled(1_000, 10_000);
@@ -31,6 +32,7 @@ public sealed class PlannerScaleTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void A_failed_rack_of_a_hundred_nodes_is_replanned_in_one_pass()
     {
         var world = Filled(1_000, 10_000);

@@ -12,6 +12,7 @@ public sealed class UpdatePropertyTests
     private const int Steps = 200;
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void An_update_respects_its_parallelism_and_either_completes_or_says_what_it_waits_for() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), Update).Check(Config.QuickThrowOnFailure.WithMaxTest(150));
 

@@ -13,6 +13,7 @@ namespace Pryvd.Tests.Sessions;
 public sealed class ObserverTests
 {
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Observers_have_the_same_state_as_the_members_and_are_in_no_configuration()
     {
         await using var cluster = await InProcessCluster.WithVotersAsync(3);
@@ -96,6 +97,7 @@ public sealed class ObserverTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_restarted_observer_resumes_and_a_wiped_one_gets_everything_back()
     {
         await using var cluster = await InProcessCluster.WithVotersAsync(1);
@@ -119,6 +121,7 @@ public sealed class ObserverTests
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Nodes_beyond_the_member_limit_become_observers_and_one_replaces_a_removed_voter()
     {
         await using var cluster = await InProcessCluster.WithVotersAsync(3);

@@ -13,6 +13,7 @@ namespace Pryvd.Tests.Sessions;
 public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
 {
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task An_observer_that_restarts_with_an_older_disk_reports_it_once()
     {
         await using var observer = await TestNode.StartAsync("far");

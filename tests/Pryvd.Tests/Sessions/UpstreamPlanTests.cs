@@ -39,6 +39,7 @@ public sealed class UpstreamPlanTests
             .Check(Thorough);
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Every_candidate_is_at_least_one_level_higher_so_any_path_to_a_member_is_short() =>
         Prop.ForAll(Clusters(), c =>
             {

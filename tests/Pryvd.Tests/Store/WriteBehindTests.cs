@@ -214,6 +214,7 @@ public sealed class WriteBehindTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public void Rows_do_not_wait_for_others_when_none_come()
     {
         using var committed = new ManualResetEventSlim();

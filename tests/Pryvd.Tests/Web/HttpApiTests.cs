@@ -157,6 +157,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_client_that_stops_reading_is_disconnected()
     {
         var own = new WebNode { Limits = new WatchLimits(1, TimeSpan.FromSeconds(3)) };

@@ -23,6 +23,7 @@ public sealed class PreparedFolderTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [RootFact]
+    [Trait("Length", "Slow")]
     public async Task A_process_of_the_user_cannot_redirect_root_with_symlinks_while_the_version_is_installed()
     {
         var content = Archives.TarGz([

@@ -84,6 +84,7 @@ public sealed class CommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task At_its_timeout_a_command_is_killed_with_all_its_descendants()
     {
         var command = Command("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; exec sleep 100") with

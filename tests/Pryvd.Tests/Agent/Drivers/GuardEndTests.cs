@@ -18,6 +18,7 @@ public sealed class GuardEndTests : IAsyncLifetime
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
     [RootFact]
+    [Trait("Length", "Slow")]
     public async Task Each_instance_is_stopped_with_its_own_signal_and_grace_period()
     {
         using var container = Process.Start(

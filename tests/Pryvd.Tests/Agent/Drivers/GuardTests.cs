@@ -45,6 +45,7 @@ public sealed class GuardTests : IAsyncLifetime
 
     /// <summary>Only the call that starts a unit waits for systemd. All other work continues.</summary>
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task While_the_bus_of_systemd_hangs_leases_are_renewed_and_end_in_time()
     {
         var path = Path.Combine(_lab.Folder, "bus");
@@ -124,6 +125,7 @@ public sealed class GuardTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_guard_that_is_killed_at_random_times_never_runs_an_instance_twice_or_forgets_one()
     {
         var random = new Random(17);

@@ -253,6 +253,7 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task An_expired_lease_fences_the_run_without_a_daemon()
     {
         await StartGuardAsync();
@@ -284,6 +285,7 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Setting_a_lease_extends_it_but_never_shortens_it()
     {
         await StartGuardAsync();
@@ -301,6 +303,7 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_lease_can_be_shortened_explicitly_and_expires_at_the_new_time()
     {
         var request = Lab.Shell(

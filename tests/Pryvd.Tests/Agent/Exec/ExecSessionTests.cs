@@ -70,6 +70,7 @@ public sealed class ExecSessionTests : IAsyncLifetime
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("Length", "Slow")]
     public async Task A_disconnect_sends_SIGHUP_and_a_program_that_ignores_it_is_killed(bool hasTerminal, bool isIgnored)
     {
         using var disconnected = new CancellationTokenSource();

@@ -197,6 +197,7 @@ public sealed class ConfigurationLoaderTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_template_that_timed_out_is_retried_after_a_delay()
     {
         SetUp();

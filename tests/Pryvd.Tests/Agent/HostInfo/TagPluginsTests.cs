@@ -32,6 +32,7 @@ public sealed class TagPluginsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task A_plugin_that_hangs_fails_or_floods_is_reported_once_and_keeps_its_last_result()
     {
         Plugin("a", "echo a=1");

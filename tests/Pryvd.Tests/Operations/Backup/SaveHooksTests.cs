@@ -22,6 +22,7 @@ public sealed class SaveHooksTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
     public async Task Writes_resume_when_the_freeze_fails_or_the_repository_hangs()
     {
         var refused = await Assert.ThrowsAsync<ResticException>(() =>

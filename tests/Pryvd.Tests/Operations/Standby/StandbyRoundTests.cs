@@ -88,6 +88,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     /// <summary>After a mistaken restore or 'component forget-data', the standby has the last good copy.</summary>
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S8")]
+    [Trait("Length", "Slow")]
     public async Task S8_the_old_standby_copy_is_set_aside_when_the_data_of_the_instance_is_replaced()
     {
         var (home, now) = (Directory.CreateDirectory($"{_lab.Folder}/replaced").FullName, 0L);
