@@ -129,6 +129,22 @@ public sealed class NetworkCommandTests
         Assert.Equal(world.AddressOf("mail.b.internal"), NetworkNames.Aliases(world.State, "a", "web")[0].Address);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_clone_does_not_take_over_the_short_names_of_its_original(bool isIsolated)
+    {
+        var world = new NetworkWorld();
+        world.Run("component: app\ncommand: [x]\nnetworks: [n]");
+        world.Run("component: shop\nparts: { web: { command: [x] }, db: { command: [x], networks: [n] } }");
+        var clone = Clones.SpecOf(world.State.Running.Components["shop"].Spec, "dev-shop", isIsolated);
+
+        // Only a job can create a component that is marked as a clone.
+        world.Ok(ComponentCommandBuilder.Put(clone with { Cloned = null }));
+
+        Assert.Equal("shop", Assert.Single(NetworkNames.Aliases(world.State, "app", "")).Spec.Name);
+    }
+
     [Fact]
     public void Colliding_keys_get_different_addresses()
     {

@@ -35,7 +35,6 @@ public static class Clones
             Parts = [.. original.Parts.Select(part => ProgramOf(part, isIsolated))],
             Ports = [.. original.Ports.Select(port => PortOf(port, isIsolated))],
             Routes = [],
-            Networks = [],
             Traffic = "",
             Schedule = null,
             Replicas = 1,
@@ -89,6 +88,17 @@ public static class Clones
         if (isIsolated && hasMounts)
         {
             yield return "Folders of the machine are read-only in the clone. The machine's sockets and network shares are not mounted.";
+        }
+
+        if (isIsolated && original.Count > 1)
+        {
+            yield return "Each instance of the clone is isolated on its own, so the instances cannot reach each other.";
+        }
+
+        if (!isIsolated && hasMounts)
+        {
+            yield return "The clone mounts the same folders of the machine and network shares as the original, and can change "
+                + "the original's files in them.";
         }
     }
 
@@ -175,7 +185,7 @@ public static class Clones
 
     /// <summary>
     /// Adapts a program's spec for a clone. Removes the labels, because proxies derive routes from them. Also removes fixed
-    /// addresses, because the original component uses them.
+    /// addresses and shared networks, because other components must keep finding the original under its addresses and names.
     /// </summary>
     private static ComponentSpec ProgramOf(ComponentSpec program, bool isIsolated)
     {
@@ -199,6 +209,7 @@ public static class Clones
         {
             Container = settings,
             Address = "",
+            Networks = [],
             UpdateOrder = UpdateOrder.StopFirst,
         };
     }
