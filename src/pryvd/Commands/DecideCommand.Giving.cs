@@ -98,8 +98,9 @@ internal static partial class DecideCommand
         if (ReleaseSteps.HasRelease(old.Spec))
         {
             // The data was replaced, so the 'release' hook (such as a database migration) must run again for this version. Force
-            // a restart to run it.
-            next = WithReleaseDue(next) with { Restart = transaction.Index.Value, RestartsChanged = false };
+            // a restart to run it. A new clone starts with the data as the original left it, whatever its version number is.
+            next = old.AwaitsCloneData ? next : WithReleaseDue(next);
+            next = next with { Restart = transaction.Index.Value, RestartsChanged = false };
         }
 
         transaction.Change(old, WithReason(next, decision), "instance.data_replaced");

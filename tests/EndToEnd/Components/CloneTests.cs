@@ -118,6 +118,12 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         );
         Assert.Equal(1, (await ShowAsync("db")).Version);
         Assert.NotEqual((await ShowAsync("db")).Instances[0].Node, (await ShowAsync("db-rehearsal")).Instances[0].Node);
+
+        // The migration of the current version would fail if the next rehearsal ran it again.
+        (await Nodes[0].Cli("component", "delete", "db-rehearsal", "--purge", "--yes", "--timeout", "60s")).Ok();
+        (await ApplyAsync(Database("alter table orders add paid bool"))).Ok();
+        (await ApplyAsync(Database("alter table orders add shipped bool"), "--rehearse")).Ok();
+        Assert.Equal("3", await SqlAsync("db/0", columns));
     }
 
     [ContainerFact]
