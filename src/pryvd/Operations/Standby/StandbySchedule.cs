@@ -109,15 +109,20 @@ public static class StandbySchedule
         isRunning ? TimeSpan.FromMilliseconds(state.Settings.PauseLimitMs) : MaxHoldOfStopped;
 
     /// <summary>Returns how long to wait before retrying a failed update of a standby copy.</summary>
-    public static TimeSpan Backoff(TimeSpan interval, int failures)
+    /// <param name="urgentInterval">
+    /// Set if something waits for the sync. The first retries then come sooner, but the delay grows to the same maximum, because
+    /// each attempt may pause the instance.
+    /// </param>
+    public static TimeSpan Backoff(TimeSpan interval, int failures, TimeSpan? urgentInterval = null)
     {
         if (failures <= FailuresWithoutBackoff)
         {
             return TimeSpan.Zero;
         }
 
-        var backoff = interval * Math.Min(MaxBackoffFactor, Math.Pow(2, failures - FailuresWithoutBackoff));
-        return backoff < MaxBackoff ? backoff : MaxBackoff;
+        var maxSeconds = Math.Min(MaxBackoff.TotalSeconds, interval.TotalSeconds * MaxBackoffFactor);
+        var seconds = (urgentInterval ?? interval).TotalSeconds * Math.Pow(2, failures - FailuresWithoutBackoff);
+        return TimeSpan.FromSeconds(Math.Min(seconds, maxSeconds > 0 ? maxSeconds : MaxBackoff.TotalSeconds));
     }
 
     /// <summary>

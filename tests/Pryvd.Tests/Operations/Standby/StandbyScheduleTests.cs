@@ -30,6 +30,17 @@ public sealed class StandbyScheduleTests
         Assert.Equal(expectedSeconds, StandbySchedule.Backoff(TimeSpan.FromSeconds(intervalSeconds), failures).TotalSeconds);
 
     [Theory]
+    [InlineData(60, 3, 1)]
+    [InlineData(60, 8, 32)]
+    [InlineData(60, 10_000, 480)]
+    [InlineData(0, 10_000, 600)]
+    public void Urgent_rounds_are_retried_sooner_but_back_off_as_far(int intervalSeconds, int failures, int expectedSeconds) =>
+        Assert.Equal(
+            TimeSpan.FromSeconds(expectedSeconds),
+            StandbySchedule.Backoff(TimeSpan.FromSeconds(intervalSeconds), failures, TimeSpan.FromMilliseconds(500))
+        );
+
+    [Theory]
     [InlineData(1, 0)]
     [InlineData(10, 0)]
     [InlineData(40, 400)]

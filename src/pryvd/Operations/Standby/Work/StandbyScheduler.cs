@@ -137,19 +137,23 @@ internal sealed class StandbyScheduler(AgentContext context)
             context.Standbys.IsRoundRequested(assignment.Instance)
             || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
             || StandbySchedule.IsAwaitedByFailover(state, assignment, copy);
-        var interval = isUrgent ? PollInterval : TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec));
+        var configured = TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec));
+        var interval = isUrgent ? PollInterval : configured;
         if (interval == TimeSpan.Zero)
         {
             return null;
         }
 
         var end = LatestEnd(assignment.Instance);
+
+        // A stopped instance is not paused by a sync, and may be waiting for one to start again.
+        var backoff =
+            isUrgent && StandbySchedule.StoppedAtMs(state, assignment) is null
+                ? StandbySchedule.Backoff(configured, end.Failures, urgentInterval: PollInterval)
+                : StandbySchedule.Backoff(interval, end.Failures);
         var isDue =
             !_rounds.TryGetValue(assignment.Instance, out var latest)
-            || (
-                Stopwatch.GetElapsedTime(latest.Began) >= interval
-                && Stopwatch.GetElapsedTime(end.Timestamp) >= StandbySchedule.Backoff(interval, end.Failures)
-            );
+            || (Stopwatch.GetElapsedTime(latest.Began) >= interval && Stopwatch.GetElapsedTime(end.Timestamp) >= backoff);
         return isDue && StandbySchedule.MayCopy(state, assignment)
             ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent)
             : null;
