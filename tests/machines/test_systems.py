@@ -18,7 +18,7 @@ user: daemon
 home: standby
 standby: 2s
 limits: { cpu: 0.5, memory: 256MiB, tasks: 200 }
-unit: { ProtectSystem: strict, PrivateTmp: "yes" }
+unit: { ProtectSystem: strict, PrivateTmp: "yes", ExecStartPre: '/bin/ln -sfn -- ${TEXT} "${PRYVD_DATA}/before-start"' }
 environment: { TEXT: 'rm -r data/$${d} $HOME %h "b" back\slash' }
 command:
   - /bin/sh
@@ -81,6 +81,7 @@ class Story:
         until("the journal has its output", lambda: "is ready" in self.console.pryvd("logs", "notes/0").stdout, 60)
         environment = 'rm -r data/${d} $HOME %h "b" back\\slash'
         self.assertEqual([environment, *AWKWARD], self.home().read(f"{HOME}/started-with").splitlines())
+        self.assertEqual(f"{environment}\n", self.home().run("readlink", f"{HOME}/before-start").stdout)
 
     def limits(self):
         """Checks what systemd is told. The kernel enforces it only if the host gives these machines its controllers."""

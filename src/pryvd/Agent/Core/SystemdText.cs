@@ -6,14 +6,23 @@ namespace Pryvd.Agent.Core;
 internal static partial class SystemdText
 {
     /// <summary>
-    /// Escapes specifiers such as %h, and variables in command lines, so that systemd does not expand them. A percentage such as
-    /// MemoryHigh=80% is not escaped, because such settings do not support specifiers.
+    /// Escapes specifiers such as %h, so that systemd does not expand them. A percentage such as MemoryHigh=80% is not escaped,
+    /// because such settings do not support specifiers. In a command line, the text also stays within one argument.
     /// </summary>
     public static string Escape(string key, string text)
     {
         var escaped = Percentage().IsMatch(text) ? text : text.Replace("%", "%%", StringComparison.Ordinal);
-        return key.StartsWith("Exec", StringComparison.Ordinal) ? escaped.Replace("$", "$$", StringComparison.Ordinal) : escaped;
+        return key.StartsWith("Exec", StringComparison.Ordinal) ? string.Concat(escaped.Select(InCommandLine)) : escaped;
     }
+
+    /// <summary>systemd decodes hexadecimal escapes both inside and outside quotes.</summary>
+    private static string InCommandLine(char letter) =>
+        letter switch
+        {
+            '$' => "$$",
+            ' ' or '\t' or '"' or '\'' or '\\' or ';' => $@"\x{(int)letter:x2}",
+            _ => $"{letter}",
+        };
 
     [GeneratedRegex(@"^[0-9.]+%\z", RegexOptions.CultureInvariant)]
     private static partial Regex Percentage();
