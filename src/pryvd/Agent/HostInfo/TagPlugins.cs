@@ -111,17 +111,26 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
             return [];
         }
 
-        var executables = Directory
-            .GetFiles(folder)
-            .Where(f => (File.GetUnixFileMode(f) & UnixFileMode.UserExecute) != 0)
-            .Order(StringComparer.Ordinal)
-            .ToList();
+        var executables = Directory.GetFiles(folder).Where(IsExecutable).Order(StringComparer.Ordinal).ToList();
         if (executables.Count > MaxPlugins)
         {
             Warn(folder, $"The folder {folder} contains {executables.Count} tag plugins; only the first {MaxPlugins} are run.");
         }
 
         return [.. executables.Take(MaxPlugins)];
+    }
+
+    private bool IsExecutable(string file)
+    {
+        try
+        {
+            return (File.GetUnixFileMode(file) & UnixFileMode.UserExecute) != 0;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            Warn(file, $"The tag plugin {file} is skipped, because it is a broken link or cannot be read.");
+            return false;
+        }
     }
 
     /// <summary>Runs one plugin. Returns an error, or null.</summary>

@@ -32,6 +32,19 @@ public sealed class TagPluginsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_broken_link_is_reported_and_does_not_stop_the_other_plugins()
+    {
+        Plugin("rack", "echo rack=7");
+        File.CreateSymbolicLink(_folder.In("tags/cloud"), _folder.In("uninstalled"));
+        var plugins = Plugins();
+
+        await plugins.RunAllAsync(CancellationToken.None);
+
+        Assert.Equal("7", plugins.Tags["rack"]);
+        Assert.Contains("tags/cloud is skipped", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Length", "Slow")]
     public async Task A_plugin_that_hangs_fails_or_floods_is_reported_once_and_keeps_its_last_result()
     {
