@@ -121,8 +121,21 @@ internal sealed partial class NodeNetwork : IDisposable
 
         await new Tunnel(tools).RemoveAsync(cancel);
         await new Firewall(tools).RemoveAsync(await ReadRangeAsync(tools, cancel), cancel);
-        HostsFile.Update(HostsFile.MachinePath, []);
         Directory.GetFiles(tools.Folder).ToList().ForEach(File.Delete);
+        try
+        {
+            HostsFile.Update(HostsFile.MachinePath, []);
+        }
+        catch (FileNotFoundException)
+        {
+            // A machine without a hosts file has no names to remove.
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The empty folder remains, so that the removal is tried again.
+            throw new NetworkException($"its host names could not be removed from {HostsFile.MachinePath}: {failure.Message}");
+        }
+
         Directory.Delete(tools.Folder);
     }
 
