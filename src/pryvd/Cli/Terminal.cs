@@ -68,7 +68,7 @@ public sealed record Terminal
     public static Terminal ForCurrentProcess()
     {
         var pipe = Console.IsOutputRedirected ? Piped() : null;
-        if (OperatingSystem.IsWindows() && pipe is null)
+        if (OperatingSystem.IsWindows())
         {
             WindowsConsole.Prepare();
         }

@@ -46,10 +46,12 @@ internal sealed class WindowsConsole : IDisposable
         );
     }
 
-    /// <summary>Enables UTF-8 for input and output, and escape sequences for colours and cursor movement.</summary>
+    /// <summary>
+    /// Enables UTF-8 for input and output, and escape sequences for colours and cursor movement. Redirected streams are not
+    /// affected.
+    /// </summary>
     public static void Prepare()
     {
-        Console.OutputEncoding = Encoding.UTF8;
         if (GetMode(GetHandle(Input), out _))
         {
             Console.InputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
@@ -57,6 +59,7 @@ internal sealed class WindowsConsole : IDisposable
 
         if (GetMode(GetHandle(Output), out var mode))
         {
+            Console.OutputEncoding = Encoding.UTF8;
             _ = SetMode(GetHandle(Output), mode | UnderstandsSequences);
         }
     }

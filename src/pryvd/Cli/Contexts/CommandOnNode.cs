@@ -25,7 +25,7 @@ internal static class CommandOnNode
         IEnumerable<string> words =
         [
             "env",
-            $"TZ={ZoneName(terminal.Zone)}",
+            $"TZ={ZoneName.For(terminal.Zone)}",
             $"PRYVD_OUTPUT={terminal.Environment("PRYVD_OUTPUT")}",
             $"PRYVD_TIMEOUT={terminal.Environment("PRYVD_TIMEOUT")}",
             $"PRYVD_SOCKET={node.Socket}",
@@ -91,9 +91,6 @@ internal static class CommandOnNode
 
         return (arguments, keyFile);
     }
-
-    private static string ZoneName(TimeZoneInfo zone) =>
-        !zone.HasIanaId && TimeZoneInfo.TryConvertWindowsIdToIanaId(zone.Id, out var name) ? name : zone.Id;
 
     private static async Task CopyAsync(StreamReader from, TextWriter to)
     {
