@@ -38,7 +38,8 @@ internal sealed class Connection : IDisposable
         (Socket, OpenAsync) = (socket, open);
         var options = new GrpcChannelOptions
         {
-            HttpHandler = calls,
+            // Given a client instead of a handler, the channel does not start its load balancer, which slows every command.
+            HttpClient = new HttpClient(calls) { Timeout = Timeout.InfiniteTimeSpan },
             DisposeHttpClient = true,
             MaxReceiveMessageSize = MaxReplyBytes,
         };

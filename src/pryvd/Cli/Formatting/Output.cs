@@ -16,11 +16,14 @@ internal sealed class Output(Terminal terminal, bool isJson)
     /// <summary>Whether long values are printed in full, which is the case when the output is not a terminal.</summary>
     public bool IsUntruncated => !terminal.OutIsTerminal;
 
-    public void Print(JsonNode json, TextTable table, string whenEmpty)
+    public void Print(JsonNode json, TextTable table, string whenEmpty) => Print(() => json, table, whenEmpty);
+
+    /// <param name="json">Builds the JSON form, which is skipped if a table is printed.</param>
+    public void Print(Func<JsonNode> json, TextTable table, string whenEmpty)
     {
         if (IsJson)
         {
-            terminal.Out.WriteLine(JsonText.Document(json));
+            terminal.Out.WriteLine(JsonText.Document(json()));
         }
         else if (table.Count == 0)
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 
@@ -63,15 +64,16 @@ internal sealed class TextTable(params string[] headings)
         }
     }
 
+    /// <summary>The number of terminal columns that a text takes. ASCII text avoids loading the Unicode width tables.</summary>
+    private static int WidthOf(string text) => Ascii.IsValid(text) ? text.Length : text.GetCellWidth();
+
     private void PrintLines(TextWriter to)
     {
         var widths = Enumerable.Range(0, headings.Length).Select(column => AlignedWidth(column) + WideGap).ToList();
         foreach (var row in _rows.Prepend(headings))
         {
             to.WriteLine(
-                string.Concat(
-                        row.Zip(widths, (cell, width) => cell + new string(' ', Math.Max(WideGap, width - cell.GetCellWidth())))
-                    )
+                string.Concat(row.Zip(widths, (cell, width) => cell + new string(' ', Math.Max(WideGap, width - WidthOf(cell)))))
                     .TrimEnd()
             );
         }
@@ -100,12 +102,12 @@ internal sealed class TextTable(params string[] headings)
 
     private int Width(IReadOnlyList<int> columns, int gap) => columns.Sum(column => Width(column)) + ((columns.Count - 1) * gap);
 
-    private int Width(int column) => _rows.Select(row => row[column]).Append(headings[column]).Max(cell => cell.GetCellWidth());
+    private int Width(int column) => _rows.Select(row => row[column]).Append(headings[column]).Max(WidthOf);
 
     private int AlignedWidth(int column) =>
         _rows
             .Prepend(headings)
-            .Select(row => row[column].GetCellWidth())
+            .Select(row => WidthOf(row[column]))
             .Where(width => width <= MaxAlignedCellWidth)
             .DefaultIfEmpty()
             .Max();
@@ -136,7 +138,7 @@ internal sealed class TextTable(params string[] headings)
             var line = "";
             foreach (var word in row[1].Split(' '))
             {
-                if (line.Length > 0 && line.GetCellWidth() + 1 + word.GetCellWidth() > width)
+                if (line.Length > 0 && WidthOf(line) + 1 + WidthOf(word) > width)
                 {
                     wrapped._rows.Add([name, line]);
                     (name, line) = ("", "");
@@ -159,7 +161,7 @@ internal sealed class TextTable(params string[] headings)
         var lines = new List<string>();
         foreach (var cell in cells)
         {
-            if (lines.Count > 0 && lines[^1].GetCellWidth() + WideGap + cell.GetCellWidth() <= terminal.Width - Indent)
+            if (lines.Count > 0 && WidthOf(lines[^1]) + WideGap + WidthOf(cell) <= terminal.Width - Indent)
             {
                 lines[^1] += new string(' ', WideGap) + cell;
             }

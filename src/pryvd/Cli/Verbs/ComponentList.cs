@@ -40,13 +40,7 @@ internal static class ComponentList
                 );
             }
 
-            var json = new JsonObject
-            {
-                ["components"] = JsonText.Array(reply.Components, ComponentJson.Component),
-                ["info"] = JsonViews.Info(reply.Info),
-                ["deleted"] = JsonText.Array(reply.Deleted, ComponentJson.Deleted),
-            };
-            call.Output.Print(json, table, "there are no components; 'pryvd component apply FILE' creates one.");
+            call.Output.Print(() => ToJson(reply), table, "there are no components; 'pryvd component apply FILE' creates one.");
             if (!call.Output.IsJson)
             {
                 reply
@@ -71,4 +65,12 @@ internal static class ComponentList
             call.Output.Age(reply.Info);
         });
     }
+
+    private static JsonObject ToJson(ListComponentsReply reply) =>
+        new()
+        {
+            ["components"] = JsonText.Array(reply.Components, ComponentJson.Component),
+            ["info"] = JsonViews.Info(reply.Info),
+            ["deleted"] = JsonText.Array(reply.Deleted, ComponentJson.Deleted),
+        };
 }
