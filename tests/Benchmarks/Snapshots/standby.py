@@ -328,10 +328,15 @@ def btrfs_send_seconds(old, new):
     def used():
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
+    def send(arguments):
+        run(["bash", "-o", "pipefail", "-c", f"btrfs -q send {arguments} | btrfs -q receive received"], cwd=folder)
+
     folder = f"{os.path.dirname(old)}/peer"
-    run(f"mkdir -p {folder}/received && btrfs subvolume snapshot -r {old} {folder}/old && btrfs subvolume snapshot -r {new} {folder}/new")
+    os.makedirs(f"{folder}/received")
+    run(f"btrfs subvolume snapshot -r {old} old && btrfs subvolume snapshot -r {new} new", cwd=folder)
+    send("old")
     before = used()
-    run(["bash", "-o", "pipefail", "-c", f"btrfs -q send -p {folder}/old {folder}/new | btrfs -q receive {folder}/received"])
+    send("-p old new")
     return used() - before
 
 
