@@ -148,7 +148,7 @@ test-rest: needs build
 # and takes several hours, so it continues after a failure. TEST_JOBS=4 runs four groups of real daemons at once instead of two.
 test-all:
 	@TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run || failed=.ci/run; \
-	for suite in e2e-disks e2e-setup e2e-deploy e2e-mesh e2e-systems e2e-copies observers; do \
+	for suite in e2e-disks e2e-setup e2e-docker e2e-deploy e2e-mesh e2e-systems e2e-copies observers; do \
 	  $(MAKE) --no-print-directory $$suite MADE=1 || failed="$$failed $$suite"; \
 	done; \
 	if [ -n "$$failed" ]; then echo "These parts failed:" $$failed; exit 1; fi; \
