@@ -9,6 +9,7 @@ public sealed class UnitTextTests
     [Theory]
     [InlineData("ExecStop", "/bin/x %n $MAINPID ${A}", "a%hb$c", "/bin/x %n $MAINPID a%%hb$$c")]
     [InlineData("ExecStop", "/bin/rm ${A}", "a b;'c\"\\", @"/bin/rm a\x20b\x3b\x27c\x22\x5c")]
+    [InlineData("ExecPaths", "${A}", "/a /b", "/a /b")]
     [InlineData("PIDFile", "${A}/pid", "/run/a%i$b", "/run/a%%i$b/pid")]
     [InlineData("MemoryHigh", "${A}", "80%", "80%")]
     public void The_value_of_a_variable_is_not_expanded_again(string key, string text, string value, string written) =>

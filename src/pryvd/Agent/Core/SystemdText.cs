@@ -12,7 +12,8 @@ internal static partial class SystemdText
     public static string Escape(string key, string text)
     {
         var escaped = Percentage().IsMatch(text) ? text : text.Replace("%", "%%", StringComparison.Ordinal);
-        return key.StartsWith("Exec", StringComparison.Ordinal) ? string.Concat(escaped.Select(InCommandLine)) : escaped;
+        var isCommandLine = key.StartsWith("Exec", StringComparison.Ordinal) && key != "ExecPaths";
+        return isCommandLine ? string.Concat(escaped.Select(InCommandLine)) : escaped;
     }
 
     /// <summary>systemd decodes hexadecimal escapes both inside and outside quotes.</summary>
