@@ -112,7 +112,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         {
             if (context.Standbys.TakeLastRoundRequest(assignment.Instance) is { } request)
             {
-                Start(assignment, request, cancel);
+                Start(assignment, isUrgent: false, request, cancel);
             }
         }
 
@@ -120,7 +120,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         var running = _rounds.Values.Count(latest => !latest.Round.IsCompleted);
         foreach (var round in StandbySchedule.Choose(due, running).ToList())
         {
-            Start(round.Assignment, lastRound: null, cancel);
+            Start(round.Assignment, round.IsUrgent, lastRound: null, cancel);
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         // A stopped instance is not paused by a sync, and may be waiting for one to start again.
         var backoff =
             isUrgent && StandbySchedule.StoppedAtMs(state, assignment) is null
-                ? StandbySchedule.Backoff(configured, end.Failures, urgentInterval: PollInterval)
+                ? StandbySchedule.Backoff(configured, end.UrgentFailures, urgentInterval: PollInterval)
                 : StandbySchedule.Backoff(interval, end.Failures);
         var isDue =
             !_rounds.TryGetValue(assignment.Instance, out var latest)
@@ -163,9 +163,9 @@ internal sealed class StandbyScheduler(AgentContext context)
     /// <param name="lastRound">
     /// Set if the instance's node is shutting down and has asked for a last sync. Null for a scheduled sync.
     /// </param>
-    private void Start(Assignment assignment, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
+    private void Start(Assignment assignment, bool isUrgent, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
     {
-        var failures = LatestEnd(assignment.Instance).Failures;
+        var previous = LatestEnd(assignment.Instance);
         _rounds[assignment.Instance] = (Stopwatch.GetTimestamp(), Task.Run(RunRoundAsync, cancel));
 
         async Task<RoundEnd> RunRoundAsync()
@@ -174,7 +174,10 @@ internal sealed class StandbyScheduler(AgentContext context)
             try
             {
                 error = await TryRoundAsync(assignment.Instance, isLast: lastRound is not null, cancel);
-                return new RoundEnd(Stopwatch.GetTimestamp(), error.Length == 0 ? 0 : failures + 1);
+                var urgentFailures = isUrgent ? previous.UrgentFailures + 1 : 0;
+                return error.Length == 0
+                    ? new RoundEnd(Stopwatch.GetTimestamp(), Failures: 0, UrgentFailures: 0)
+                    : new RoundEnd(Stopwatch.GetTimestamp(), previous.Failures + 1, urgentFailures);
             }
             finally
             {
@@ -331,5 +334,6 @@ internal sealed class StandbyScheduler(AgentContext context)
 
     /// <summary>The result of updating a standby copy.</summary>
     /// <param name="Failures">The number of consecutive failed refreshes.</param>
-    private readonly record struct RoundEnd(long Timestamp, int Failures);
+    /// <param name="UrgentFailures">How many of them were urgent. A new urgent request is tried at once.</param>
+    private readonly record struct RoundEnd(long Timestamp, int Failures, int UrgentFailures);
 }
