@@ -64,7 +64,7 @@ public sealed class ComponentApplyTests : IDisposable
             },
         });
         var run = await CliRun.RunAsync(daemon, "component", "history", "web");
-        Assert.Matches("2 +2025-11-21.* root@n1 +present +count +component apply", run.Out.ToString());
+        Assert.Matches("2 +2025-11-21.* root@n1 +current +count +component apply", run.Out.ToString());
         Assert.Matches("1 +failed +web/0 crashed", run.Out.ToString());
         run = await CliRun.RunAsync(daemon, "component", "diff", "web");
         Assert.Equal("component web, version 1 -> 2\n    count: 1 -> 2\n", run.Out.ToString());
