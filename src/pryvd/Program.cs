@@ -1,4 +1,5 @@
 using Pryvd;
+using Pryvd.Agent.Storage;
 using Pryvd.Cli;
 using Pryvd.Guard;
 using Pryvd.Membership;
@@ -14,6 +15,12 @@ if (!OperatingSystem.IsLinux())
 if (args is [SnapshotProcess.Verb, .. var arguments])
 {
     return await SnapshotProcess.RunAsync(arguments);
+}
+
+// Snapshot processes do not count as users of a folder, because they notice when it is replaced.
+if (args is [FolderUsers.Verb, var folder])
+{
+    return FolderUsers.Check(folder, exceptArgument: SnapshotProcess.Verb, Console.Error);
 }
 
 // Bypass the CLI parser for the guard process, which supervises the instances. Loading no other code keeps that process small.

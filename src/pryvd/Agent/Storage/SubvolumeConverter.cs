@@ -6,7 +6,6 @@ using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Operations;
-using Pryvd.Operations.Work;
 
 namespace Pryvd.Agent.Storage;
 
@@ -188,7 +187,9 @@ internal sealed class SubvolumeConverter(AgentContext context)
 
     private async Task<bool> IsUnusedAsync(InstanceId instance, string home, CancellationToken cancel)
     {
-        var end = await RunAsync(SnapshotProcess.Own.RequireUnused(home), cancel);
+        string[] command = [.. GuardLauncher.OwnCommand, FolderUsers.Verb, home];
+        var environment = GuardLauncher.OwnEnvironment.ToDictionary();
+        var end = await RunAsync(new BoundedCommand(command, environment, "/") { Timeout = CopyTimeout }, cancel);
         if (end.ExitCode != 0)
         {
             LogPostponed(instance, end.LastLine.Length > 0 ? end.LastLine : "its users could not be listed");

@@ -4,7 +4,6 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
-using Pryvd.Agent.Storage;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
@@ -32,7 +31,6 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     private const string MoveMode = "move";
     private const string ReceiveMode = "receive";
     private const string StandbyMode = "standby";
-    private const string UnusedMode = "unused";
 
     /// <summary>With the default capacity of 64 KiB, this process and the daemon would wake each other far more often.</summary>
     private const int PipeBytes = 1 << 20;
@@ -63,12 +61,6 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     /// <summary>Returns the command that receives a snapshot into a standby copy; see <see cref="StandbyReceiver"/>.</summary>
     public BoundedCommand ReceiveStandby(StandbyFolder folder, string tree, bool isForced) =>
         Command(StandbyMode, folder.Path, tree, isForced.ToString());
-
-    /// <summary>
-    /// Returns the command that fails if a process uses the folder. The daemon itself may not inspect the processes of other
-    /// users. Snapshot processes do not count, because they notice when their folder is replaced.
-    /// </summary>
-    public BoundedCommand RequireUnused(string folder) => Command(UnusedMode, folder);
 
     /// <param name="arguments">The command-line arguments after the subcommand name.</param>
     public static async Task<int> RunAsync(string[] arguments)
@@ -106,10 +98,6 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                     var receiver = new StandbyReceiver(new StandbyFolder(folder), tree, bool.Parse(isForced));
                     await Console.Error.WriteLineAsync(receiver.Run(input, output).Format());
                     return 0;
-                case [UnusedMode, var folder]:
-                    return FolderUsers.Find(folder, exceptArgument: Verb).FirstOrDefault() is { } user
-                        ? throw new IOException($"process {user} is using it")
-                        : 0;
                 default:
                     await Console.Error.WriteLineAsync($"The daemon starts 'pryvd {Verb}'; it is not meant to be run by hand.");
                     return 2;
