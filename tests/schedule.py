@@ -2,7 +2,7 @@
 
 Without SECONDS all groups are selected. Otherwise groups are taken in this order until their durations add up to SECONDS:
 1. an upgrade from the previous release and a database failover
-2. classes whose own file changed, the most recent change first
+2. classes whose own file changed, with their long tests, the most recent change first
 3. classes that cover a changed folder, according to EndToEnd/schedule.txt
 4. all other groups, including the long tests
 Within 3 and 4 the order depends on the day of the last commit, so that every group gets its turn.
@@ -84,18 +84,21 @@ def list_classes(assembly, condition):
     return sorted(set(re.findall(r"^ +(EndToEnd(?:\.\w+)+)\.\w+", listing, re.MULTILINE)))
 
 
+def file_of(name):
+    return "tests/" + name.replace(".", "/") + ".cs"
+
+
 def list_groups(assembly):
     table = read_table()
     groups = []
     for name in list_classes(assembly, "Length!=Long"):
         seconds, folders = table.get(name.split(".")[-1], (DEFAULT_SECONDS, ()))
-        file = "tests/" + name.replace(".", "/") + ".cs"
-        groups.append(Group(name, f"{ELIGIBLE}&Length!=Long&FullyQualifiedName~{name}.", seconds, file, folders))
+        groups.append(Group(name, f"{ELIGIBLE}&Length!=Long&FullyQualifiedName~{name}.", seconds, file_of(name), folders))
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
     for name in list_classes(assembly, "Length=Long"):
         seconds, _ = table.get(name.split(".")[-1] + "-Long", (LONG_SECONDS, ()))
-        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", seconds))
+        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", seconds, file_of(name)))
     return groups
 
 
