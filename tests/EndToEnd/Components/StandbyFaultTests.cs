@@ -19,6 +19,7 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private const string Python = "/usr/bin/python3";
     private const int FaultsInCi = 3;
     private const int MaxDelayMs = 80;
+    private const int UnpausedSnapshots = 15;
 
     private static readonly string Script = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -62,6 +63,27 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     [Trait("requirement", "S8")]
     public Task S8_the_same_holds_on_other_file_systems(string first, string others) =>
         InjectFaultsAsync(OnDisk(first), OnDisk(others), IsShort ? null : OnDisk(others));
+
+    /// <summary>With the smallest pause limit, most pauses end before the snapshot is complete.</summary>
+    [LabFact("mkfs.btrfs")]
+    [Trait("Length", "Long")]
+    [Trait("requirement", "S8")]
+    public async Task S8_a_btrfs_snapshot_that_outlasts_its_pause_has_all_committed_writes()
+    {
+        await SetUpAsync(OnDisk("btrfs"), OnDisk("btrfs"), Habitat.Plain);
+        (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=10")).Ok();
+        var (pair, unpaused) = (await PairAsync(Databases[0]), 0);
+        await Until.Holds(
+            $"{UnpausedSnapshots} snapshots have outlasted their pause",
+            async () =>
+            {
+                await RequireNewerAsync(pair, Now);
+                unpaused += (await RequireConsistentAsync(pair)).WasPaused ? 0 : 1;
+                return unpaused == UnpausedSnapshots;
+            },
+            Timeout * 3
+        );
+    }
 
     private Habitat OnDisk(string fileSystem)
     {
@@ -213,12 +235,12 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             Timeout
         );
 
-    private async Task RequireConsistentAsync(Pair pair)
+    private async Task<CompleteCopy> RequireConsistentAsync(Pair pair)
     {
         // A round only modifies the other tree. If this tree is still the complete one after it was copied, it did not change
         // during the copy.
         var copy = Nodes[0].PathOf($"copy-{pair.Database}");
-        (string Tree, long MomentMs) complete;
+        CompleteCopy complete;
         do
         {
             Directory.CreateDirectory(copy);
@@ -228,8 +250,9 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             await copying.WaitForExitAsync();
         } while (ReadCompleteCopy(pair.Folder) != complete);
 
+        var verb = complete.WasPaused ? "check" : "check-flushed";
         using var check = Process.Start(
-            new ProcessStartInfo(Python, [Script, "check", "sqlite-wal", copy]) { RedirectStandardOutput = true }
+            new ProcessStartInfo(Python, [Script, verb, "sqlite-wal", copy]) { RedirectStandardOutput = true }
         )!;
         var output = (await check.StandardOutput.ReadToEndAsync()).Trim();
         await check.WaitForExitAsync();
@@ -242,9 +265,10 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             long.Parse(output, CultureInfo.InvariantCulture) >= before,
             $"the standby of {pair.Database} has {output} numbers, and {before} were acknowledged before its moment"
         );
+        return complete;
     }
 
-    private static (string Tree, long MomentMs)? ReadCompleteCopy(string folder)
+    private static CompleteCopy? ReadCompleteCopy(string folder)
     {
         var file = Path.Combine(folder, "whole");
         if (!File.Exists(file))
@@ -253,7 +277,12 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         }
 
         using var marker = JsonDocument.Parse(File.ReadAllBytes(file));
-        return (marker.RootElement.GetProperty("Tree").GetString()!, marker.RootElement.GetProperty("MomentMs").GetInt64());
+        var root = marker.RootElement;
+        return new CompleteCopy(
+            root.GetProperty("Tree").GetString()!,
+            root.GetProperty("MomentMs").GetInt64(),
+            WasPaused: root.GetProperty("HeldMs").GetInt32() > 0
+        );
     }
 
     private async Task<Pair> PairAsync(string database)
@@ -302,6 +331,11 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
                         (long.Parse(fields[0], CultureInfo.InvariantCulture), long.Parse(fields[1], CultureInfo.InvariantCulture))
                     ),
             ];
+
+    /// <param name="WasPaused">
+    /// Whether the database was paused for the whole snapshot. If not, the copy may lack writes that were not flushed to disk.
+    /// </param>
+    private sealed record CompleteCopy(string Tree, long MomentMs, bool WasPaused);
 
     /// <param name="Home">The node that has the data.</param>
     /// <param name="Standby">The node that has the standby.</param>

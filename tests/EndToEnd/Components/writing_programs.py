@@ -3,6 +3,8 @@
   writing_programs.py write KIND FOLDER    writes until killed and records acknowledged writes in FOLDER/acked. A further argument names a file that also records them, as TIME_MS NUMBER;
                                            the program then resumes from the last number after a restart
   writing_programs.py check KIND FOLDER    opens a copy; exits with code 1 if the copy is corrupt or lacks a write that it records as acknowledged
+  writing_programs.py check-flushed KIND FOLDER
+                                           the same for a copy that is like a disk after a power failure. FOLDER/acked is never flushed, so it may be behind the database
 """
 import contextlib, glob, mailbox, mmap, os, random, re, shutil, socket, sqlite3, subprocess, sys, tempfile, time
 
@@ -273,7 +275,7 @@ def write(kind, folder, told=os.devnull):
         time.sleep(0.002)
 
 
-def check(kind, copy):
+def check(kind, copy, acked_may_lag=False):
     # PostgreSQL runs as a user who may not enter the folder of the copy.
     folder = f"{tempfile.mkdtemp()}/copy"
     os.chmod(os.path.dirname(folder), 0o755)
@@ -286,7 +288,8 @@ def check(kind, copy):
         numbers = program.numbers()
         missing = set(acked) - numbers
         assert not missing, f"{len(missing)} of {len(acked)} that were acknowledged are missing, such as {min(missing)}"
-        assert numbers <= set(range(1, len(acked) + 2)), "there is more than was written"
+        assert numbers == set(range(1, len(numbers) + 1)), "writes are missing between others"
+        assert acked_may_lag or len(numbers) <= len(acked) + 1, f"there are {len(numbers)} writes, but only {len(acked)} are recorded"
         print(len(acked))
     except (AssertionError, subprocess.CalledProcessError, sqlite3.Error) as problem:
         print(problem, getattr(problem, "stderr", None) or "")
@@ -298,4 +301,4 @@ def check(kind, copy):
     return 0
 
 
-sys.exit({"write": write, "check": check}[sys.argv[1]](*sys.argv[2:]))
+sys.exit({"write": write, "check": check, "check-flushed": lambda *arguments: check(*arguments, acked_may_lag=True)}[sys.argv[1]](*sys.argv[2:]))
