@@ -144,15 +144,10 @@ test: build
 test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 
-# Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian
-# and takes several hours, so it continues after a failure. TEST_JOBS=4 runs four groups of real daemons at once instead of two.
+# Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian.
+# TEST_JOBS=6 runs six groups of real daemons at once instead of three.
 test-all:
-	@TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run || failed=.ci/run; \
-	for suite in e2e-disks e2e-setup e2e-docker e2e-deploy e2e-mesh e2e-systems e2e-copies observers; do \
-	  $(MAKE) --no-print-directory $$suite MADE=1 || failed="$$failed $$suite"; \
-	done; \
-	if [ -n "$$failed" ]; then echo "These parts failed:" $$failed; exit 1; fi; \
-	echo "All parts passed."
+	@bash tests/all.sh $(CONFIGURATION)
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace
@@ -178,7 +173,7 @@ e2e-%:
 
 # Runs 30 real daemons, 27 of them observers. Needs about 4 GB of memory.
 observers: build
-	$(TEST) tests/EndToEnd --filter "Category=Observers30" --logger "console;verbosity=detailed"
+	CONFIGURATION=$(CONFIGURATION) tests/e2e.sh observers
 
 # Injects random faults into real daemons and verifies the history with the simulator's checker.
 chaos: build

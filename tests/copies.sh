@@ -21,10 +21,11 @@ from_debian() {
 
 # run PROJECT NAME...: runs the tests whose names contain one of the NAMEs, except the long ones.
 run() {
-  local project=$1 IFS='|'
+  local project=$1 names
   shift
+  names=$(IFS='|' && echo "${*/#/FullyQualifiedName~}")
   dotnet test --nologo "tests/$project/bin/${CONFIGURATION:-Release}/net10.0/$project.dll" \
-    --filter "Length!=Long&(${*/#/FullyQualifiedName~})"
+    --filter "Length!=Long&($names)" ${RESULTS:+--logger trx --results-directory "$RESULTS"}
 }
 
 # inside PROGRAMS PARENT_MOUNT_NAMESPACE

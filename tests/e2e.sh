@@ -6,9 +6,10 @@ cd "$(dirname "$0")/.."
 out=$PWD/${OUT:-out}
 seed=${SEED:-}
 
-# run PROJECT FILTER: prints the results with the output of the tests.
+# run PROJECT FILTER: prints the results with the output of the tests. RESULTS names a directory in which to save them too.
 run() {
-  dotnet test --nologo -c "${CONFIGURATION:-Release}" --no-build "tests/$1" --filter "$2" --logger "console;verbosity=detailed"
+  dotnet test --nologo "tests/$1/bin/${CONFIGURATION:-Release}/net10.0/$1.dll" --filter "$2" --logger "console;verbosity=detailed" \
+    ${RESULTS:+--logger trx --results-directory "$RESULTS"}
 }
 
 # summarize FILTER: prints only the results and the measured figures.
@@ -48,6 +49,7 @@ case $1 in
     fi
     ;;
   messages) run EndToEnd "$(classes MessageTests AlertCatalogTests)" ;;
+  observers) run EndToEnd Category=Observers30 ;;
   backups) run EndToEnd requirement=S5 ;;
   docker)
     # Debian's docker packages are unpacked, not installed.

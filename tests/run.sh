@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# run.sh CONFIGURATION quick|rest: runs the tests of 'make test' (quick) or all others (rest), and prints a line of totals. Fails
-# if any test failed.
+# run.sh CONFIGURATION PART: runs tests and prints a line of totals. Fails if any test failed. PART is 'quick' for the tests of
+# 'make test', and 'rest' for all others. The parts 'slow', 'mutations' and 'daemons' make up the rest.
 # RESULTS names a directory in which to keep the results. The totals then include all results in that directory.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -23,21 +23,44 @@ run() {
 }
 export -f run_exactly run
 
-slow="Length=Slow|Category=Fuzz|Category=Mutation|Category=Containers"
-if [ "$part" = quick ]; then
+run_quick() {
   for project in Pryv.Consensus.Tests Pryvd.Tests Simulation; do
     run $project $project "Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers" || failed=1
   done
   run EndToEnd Story "FullyQualifiedName~EndToEnd.StoryTests" || failed=1
-else
+}
+
+# run_slow [CONDITION]: runs the slow unit tests and simulations, and the tests that match CONDITION.
+run_slow() {
+  local slow="Length=Slow|Category=Fuzz${1:+|$1}"
   # Every test of the container driver starts a container.
   if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] && { [ "$(id -u)" != 0 ] || ! command -v podman >/dev/null || ! command -v runc >/dev/null; }; then
     echo "ContainerDriverTests are skipped: they require root, podman and runc (make needs)"
-    slow="Length=Slow|Category=Fuzz|Category=Mutation"
+  else
+    slow="$slow|Category=Containers"
   fi
   for project in Pryv.Consensus.Tests Pryvd.Tests Simulation; do
     run $project $project-Slow "$slow" || failed=1
   done
+}
+
+run_mutations() {
+  run Simulation Mutations Category=Mutation || failed=1
+}
+
+run_daemons() {
   bash tests/real-daemons.sh || failed=1
-fi
+}
+
+case $part in
+  quick | slow | mutations | daemons) "run_$part" ;;
+  rest)
+    run_slow Category=Mutation
+    run_daemons
+    ;;
+  *)
+    echo "There is no part '$part'. Use quick, rest, slow, mutations or daemons." >&2
+    exit 2
+    ;;
+esac
 python3 tests/totals.py "$results" "$failed"
