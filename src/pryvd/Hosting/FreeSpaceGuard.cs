@@ -15,11 +15,17 @@ internal sealed class FreeSpaceGuard : IDisposable
     private readonly CancellationTokenSource _cancellation;
     private readonly Timer _timer;
     private readonly DriveInfo _disk;
+    private readonly long _minFreeBytes;
 
     /// <param name="folder">The destination folder.</param>
     /// <param name="cancel">Cancels the copy for any other reason.</param>
     public FreeSpaceGuard(string folder, CancellationToken cancel)
+        : this(folder, MinFreeBytes, cancel) { }
+
+    /// <summary>Creates a guard that cancels the copy when less than <paramref name="minFreeBytes"/> are free.</summary>
+    public FreeSpaceGuard(string folder, long minFreeBytes, CancellationToken cancel)
     {
+        _minFreeBytes = minFreeBytes;
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         _disk = new DriveInfo(folder);
         _timer = new Timer(_ => Check(), null, CheckInterval, CheckInterval);
@@ -46,12 +52,12 @@ internal sealed class FreeSpaceGuard : IDisposable
 
     private void Check()
     {
-        if (AbortReason is null && Free() is { } free && free < MinFreeBytes)
+        if (AbortReason is null && Free() is { } free && free < _minFreeBytes)
         {
             AbortReason =
                 $"the disk of {_disk.Name} has no space for the remaining data: "
                 + $"{Model.Quantities.FormatApproximateSize(free)} are free, of which "
-                + $"{Model.Quantities.FormatApproximateSize(MinFreeBytes)} are reserved for the instances that run there";
+                + $"{Model.Quantities.FormatApproximateSize(_minFreeBytes)} are reserved for the instances that run there";
             _cancellation.Cancel();
         }
     }

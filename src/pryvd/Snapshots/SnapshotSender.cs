@@ -78,7 +78,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         writer.Disconnected = cancel;
         try
         {
-            var timing = Take(writer, cancel);
+            var timing = TakeWhileSpaceLasts(writer, cancel);
             writer.Send(message =>
             {
                 message.Write((byte)Signal.End);
@@ -149,6 +149,34 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
 
         writer.Send(Signal.SendManifest);
         return Manifests.Read(reader, ManifestDetail.Portable);
+    }
+
+    /// <summary>
+    /// A snapshot or a reflink clone keeps every block that the instance overwrites. During a transfer of hours, those blocks
+    /// could fill the disk.
+    /// </summary>
+    private SnapshotTiming TakeWhileSpaceLasts(MessageWriter writer, CancellationToken cancel)
+    {
+        var keepsBlocks = !IsFinal && FileSystem.KindOf(folder) is FileSystemKind.Xfs or FileSystemKind.Btrfs;
+        if (!keepsBlocks)
+        {
+            return Take(writer, cancel);
+        }
+
+        using var freeSpace = new FreeSpaceGuard(folder, SourceState.MinFreeBytesDuringTransfer(folder), cancel);
+        try
+        {
+            return Take(writer, freeSpace.Token);
+        }
+        catch (OperationCanceledException) when (freeSpace.AbortReason is not null)
+        {
+            // The journal stays, so the next attempt continues from here.
+            state.DeleteReferences();
+            throw new IOException(
+                "the disk of the instance's node ran short of space during the transfer, so the snapshot was deleted. "
+                    + "Free space on that disk; the next attempt continues with the remaining data"
+            );
+        }
     }
 
     private SnapshotTiming Take(MessageWriter writer, CancellationToken cancel)

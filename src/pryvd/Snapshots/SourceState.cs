@@ -46,6 +46,16 @@ internal sealed record SourceState(string ManifestFile, string References)
         return disk.AvailableFreeSpace >= disk.TotalSize * MinFreeFraction;
     }
 
+    /// <summary>
+    /// Returns the free space below which a transfer must give up its references. On a disk that is already short of space, a
+    /// transfer may use half of what is left, so that the instance can still get a standby or be moved away.
+    /// </summary>
+    public static long MinFreeBytesDuringTransfer(string folder)
+    {
+        var disk = new DriveInfo(folder);
+        return Math.Min((long)(disk.TotalSize * MinFreeFraction), disk.AvailableFreeSpace / 2);
+    }
+
     /// <summary>Locks the files kept from the last snapshot. Returns null if another process holds the lock.</summary>
     public LockFile? TryLock() => LockFile.TryAcquire($"{ManifestFile}.lock", out _);
 

@@ -42,6 +42,9 @@ internal sealed class SnapshotLab : IDisposable
             return 1;
         };
 
+    /// <summary>The sender's rate limit, or 0 for none.</summary>
+    public long BytesPerSecond { get; set; }
+
     /// <summary>The bytes that the last round sent in both directions.</summary>
     public long SentBytes { get; private set; }
 
@@ -90,7 +93,7 @@ internal sealed class SnapshotLab : IDisposable
         Pauses = 0;
         var sending = OnThread(fromSender, up.Reader, input =>
         {
-            using var sender = new SnapshotSender(Home, State, "boot") { Pause = PauseSilently };
+            using var sender = new SnapshotSender(Home, State, "boot") { Pause = PauseSilently, BytesPerSecond = BytesPerSecond };
             sender.Run(input, fromSender);
             return 0;
         });

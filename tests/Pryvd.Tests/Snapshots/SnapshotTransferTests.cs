@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
 using Pryvd.Snapshots;
+using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Snapshots;
 
@@ -30,6 +31,28 @@ public sealed class SnapshotTransferTests
         {
             await CopyChangingTreeAsync(from, to, seed + from[0]);
         }
+    }
+
+    [DiskTheory]
+    [InlineData("xfs")]
+    [InlineData("btrfs")]
+    public async Task A_slow_transfer_releases_its_snapshot_before_the_disk_of_the_home_is_full(string fileSystem)
+    {
+        using var lab = new SnapshotLab(fileSystem, "ext4") { BytesPerSecond = 1 << 20 };
+        await File.WriteAllBytesAsync($"{lab.Home}/table", RandomNumberGenerator.GetBytes(40 << 20));
+        var round = lab.RoundAsync();
+        await DriverLab.Until("the transfer has begun", () => Directory.Exists(lab.State.References));
+
+        var (ballast, disk) = ($"{lab.Home}/../ballast", new DriveInfo(lab.Home));
+        SnapshotLab.Run("fallocate", "-l", $"{disk.AvailableFreeSpace - (disk.TotalSize / 20)}", ballast);
+
+        Assert.Contains("short of space", (await Assert.ThrowsAsync<IOException>(() => round)).Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(lab.State.References));
+
+        // The disk is still short of space, but no longer fills up.
+        lab.BytesPerSecond = 0;
+        await lab.RoundAsync();
+        Assert.Equal("", lab.CompareWith(lab.Home));
     }
 
     [DiskTheory]
