@@ -20,7 +20,7 @@ public sealed class HomeSnapshotTests
 
         // A millisecond is too short to stop all processes.
         var snapshot = new HomeSnapshot(paths, request.Instance, TimeSpan.FromMilliseconds(1));
-        await Assert.ThrowsAnyAsync<Exception>(() => snapshot.TakeAsync(paths.Staging(request.Instance, 1), default));
+        await Assert.ThrowsAsync<IOException>(() => snapshot.TakeAsync(paths.Staging(request.Instance, 1), default));
 
         await DriverLab.Until("the guard has logged three pauses", () =>
             lab.GuardLog.Split('\n').Count(line => line.Contains("processes were paused", StringComparison.Ordinal)) == 3

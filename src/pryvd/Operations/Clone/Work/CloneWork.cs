@@ -49,7 +49,7 @@ internal sealed class CloneWork(AgentContext context)
 
         var folder = paths.Staging(assignment.Instance, request.Job.Id);
         await Task.Run(() => CopyStore.Delete(folder), cancel);
-        var pauseLimit = StandbySchedule.MaxHold(state, isRunning: StandbySchedule.StoppedAtMs(state, assignment) is null);
+        var pauseLimit = StandbySchedule.MaxHold(state, isRunning: true);
         var pauseMs = ((int)pauseLimit.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
         await RunAsync(
             [.. GuardLauncher.OwnCommand, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs],
