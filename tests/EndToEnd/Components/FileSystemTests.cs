@@ -77,7 +77,10 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         // The home becomes a plain folder, as 0.4 made it. A daemon that dies after the exchange leaves the previous home behind.
         (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
         OnDisk("mkdir 0/odd; cd 0/odd; echo x >tool; chmod 4755 tool; ln tool same; ln -s tool link");
-        OnDisk("cp -a 0 plain; mv 0 old; mv plain 0; rm -r old; mkdir 0.subvolume; echo earlier >0.subvolume/data");
+        OnDisk("cp -a 0 plain; mv 0 old; mv plain 0; rm -r old; mkdir new; echo earlier >new/data; mv new 0.subvolume");
+
+        // No start cleans up after an instance that is no longer on this node.
+        OnDisk("btrfs subvolume create 7.subvolume");
         const string describe = "cd 0/odd; stat -c '%A %h %s %y %N' *";
         var described = OnDisk(describe);
 
@@ -92,7 +95,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
 
         // A daemon that dies before the exchange leaves an unfinished copy behind. Each restart tries again, because the node's
         // own disk usage scan also counts as a user of the home.
-        OnDisk("btrfs subvolume create 0.subvolume; touch 0.subvolume/unfinished");
+        OnDisk("btrfs subvolume create new; touch new/unfinished; mv new 0.subvolume");
         var written = Acknowledged(home);
         await Until.Holds(
             "the home is a subvolume",
@@ -111,6 +114,11 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         var copies = (await first.CliJson("data", "list")).Ok().Json.GetProperty("copies").EnumerateArray();
         var previous = copies.Single(copy => $"{copy.GetProperty("folder")}".EndsWith("0.former-2", StringComparison.Ordinal));
         Assert.Equal("replaced", previous.GetProperty("reason").GetString());
+        await Until.Holds(
+            "the unfinished copy of another instance is deleted",
+            () => Task.FromResult(!Directory.Exists($"{first.DataDir}/homes/db/7.subvolume")),
+            Timeout
+        );
 
         async Task StartAsync(string verb)
         {
@@ -139,6 +147,42 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
                 await user.WaitForExitAsync();
             }
         }
+    }
+
+    [LabFact("mkfs.btrfs", "losetup")]
+    [Trait("requirement", "S8")]
+    public async Task S8_homes_are_moved_to_an_empty_disk_but_never_to_one_with_a_file_system()
+    {
+        var disk = Own(new PrivateDisk("ext4"));
+        var node = Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter });
+        await node.StartAsync();
+        await Nodes.InitAsync();
+        await ApplyAsync(node);
+        await node.TerminateAsync();
+        NodeProcesses.KillAllAndWait(node);
+        var (written, image) = (Acknowledged(HomeOn(node)), node.PathOf("spare-disk"));
+        Shell.Run("truncate", "-s", "1G", image);
+        var device = Shell.Run("losetup", "--find", "--show", image).Trim();
+        try
+        {
+            Shell.Run("mkfs.ext4", "-q", device);
+            (await UseBtrfsAsync(node, disk, "--device", device)).Refused(1, "already has a file system", "wipefs");
+            Shell.Run("e2fsck", "-fn", device);
+
+            Shell.Run("wipefs", "--all", device);
+            var byId = File.CreateSymbolicLink(node.PathOf("disk-by-id"), device).FullName;
+            (await UseBtrfsAsync(node, disk, "--device", byId)).Ok();
+        }
+        finally
+        {
+            // A mounted device is detached when its mount namespace ends.
+            Shell.Run("losetup", "--detach", device);
+        }
+
+        Assert.StartsWith("UUID=", await File.ReadAllTextAsync(node.PathOf("fstab")), StringComparison.Ordinal);
+        Assert.Equal((written, "256"), (Acknowledged(HomeOn(node)), Shell.Run("stat", "-c", "%i", HomeOn(node)).Trim()));
+        await node.StartAsync();
+        await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(HomeOn(node)) > written), Timeout);
     }
 
     [LabFact("mkfs.btrfs")]

@@ -12,6 +12,7 @@ public sealed record AgentPaths(string Data)
     public const string CopyingSuffix = ".copying-";
     public const string MovedSuffix = CopyPolicy.RetiredSuffix;
     public const string StandbySuffix = ".standby";
+    public const string NewSubvolumeSuffix = ".subvolume";
 
     /// <summary>Name suffix of an old data folder that was replaced.</summary>
     public const string RetiredSuffix = ".former-";
@@ -80,7 +81,7 @@ public sealed record AgentPaths(string Data)
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
     /// <summary>The Btrfs subvolume that is about to replace an instance's plain data folder.</summary>
-    public string NewSubvolume(InstanceId instance) => $"{Home(instance)}.subvolume";
+    public string NewSubvolume(InstanceId instance) => $"{Home(instance)}{NewSubvolumeSuffix}";
 
     /// <summary>
     /// Path of a standby snapshot that was taken between the two times, which are cluster times in milliseconds.

@@ -84,7 +84,7 @@ internal sealed class AgentRunner(
             Repeat(new PeriodicTask("collecting this node's resource usage", MeasureInterval, _ => MeasureAsync())),
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
-            RunWithRestart("deleting unused versions", effectRunner.PruneVersionsAsync),
+            RunWithRestart("deleting unused files", effectRunner.PruneAsync),
             RunWithRestart("reading the replication positions of replicas", () =>
                 new PositionPoller(context, PostAsync).RunAsync(_stop.Token)
             ),

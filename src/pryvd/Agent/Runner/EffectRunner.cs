@@ -62,34 +62,14 @@ internal sealed class EffectRunner : IAsyncDisposable
     /// <summary>Keeps the instances' configuration up to date until cancelled.</summary>
     public Task ConfigureAsync() => _configurationWatcher.RunAsync(_stop);
 
-    /// <summary>Periodically deletes unpacked versions that are no longer needed, until cancelled.</summary>
-    public async Task PruneVersionsAsync()
+    /// <summary>Periodically deletes what is no longer needed, until cancelled.</summary>
+    public async Task PruneAsync()
     {
         while (true)
         {
             await Task.Delay(PruneInterval, _stop);
-            try
-            {
-                await Task.Run(
-                    () =>
-                        _context.Versions.Prune(
-                            (component, content) =>
-                                VersionRetentionPolicy.RetentionOf(
-                                    _context.Session.Store.Read().State.Running,
-                                    component,
-                                    content
-                                )
-                        ),
-                    _stop
-                );
-            }
-            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-            {
-                _context.Session.Context.Logger.LogWarning(
-                    "Unused unpacked versions could not be deleted: {Reason}",
-                    failure.Message
-                );
-            }
+            await TryPruneAsync(PruneVersionsAsync, "Unused unpacked versions");
+            await TryPruneAsync(CleanUpConversionsAsync, "The leftovers of a conversion to a Btrfs subvolume");
         }
     }
 
@@ -126,6 +106,36 @@ internal sealed class EffectRunner : IAsyncDisposable
         _versions.Dispose();
         _images.Dispose();
         _folderQueue.Dispose();
+    }
+
+    private async Task TryPruneAsync(Func<Task> prune, string what)
+    {
+        try
+        {
+            await Task.Run(prune, _stop);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            _context.Session.Context.Logger.LogWarning("{What} could not be deleted: {Reason}", what, failure.Message);
+        }
+    }
+
+    private Task PruneVersionsAsync()
+    {
+        _context.Versions.Prune(
+            (component, content) =>
+                VersionRetentionPolicy.RetentionOf(_context.Session.Store.Read().State.Running, component, content)
+        );
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Covers instances that are not started again after an interrupted conversion.</summary>
+    private async Task CleanUpConversionsAsync()
+    {
+        foreach (var instance in _subvolumes.FindUnfinished())
+        {
+            await _folderQueue.Enqueue($"{instance}", () => Task.Run(() => _subvolumes.CleanUp(instance), _stop))();
+        }
     }
 
     private void Execute(AgentEffect effect)

@@ -144,6 +144,12 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
     private static void Execute(params string[] command)
     {
+        var (exitCode, errors) = TryExecute(command);
+        Require(exitCode == 0, $"{command[0]} failed: {Clip.To(errors, MaxErrorLength)}");
+    }
+
+    private static (int ExitCode, string Errors) TryExecute(params string[] command)
+    {
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,
@@ -155,7 +161,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
             process.BeginOutputReadLine();
             var errors = process.StandardError.ReadToEnd().Trim().ReplaceLineEndings(" ");
             process.WaitForExit();
-            Require(process.ExitCode == 0, $"{command[0]} failed: {Clip.To(errors, MaxErrorLength)}");
+            return (process.ExitCode, errors);
         }
         catch (Win32Exception)
         {
@@ -189,6 +195,13 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
             Require(
                 (parent.Stat(Path.GetFileName(device))?.Mode & DiskEntry.KindBits) == blockDevice,
                 $"{device} is not a disk or partition. 'lsblk' lists them."
+            );
+
+            // blkid succeeds if it recognizes the content of the disk.
+            Require(
+                TryExecute("blkid", "--probe", device).ExitCode != 0,
+                $"{device} already has a file system or a partition table, and was not changed. Use an empty disk. If its "
+                    + $"data is not needed, 'wipefs --all {device}' empties it."
             );
             return;
         }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
@@ -31,6 +32,9 @@ internal sealed class SubvolumeConverter(AgentContext context)
 
     /// <summary>Homes that are not tried again, so that they do not delay every restart.</summary>
     private readonly HashSet<InstanceId> _failed = [];
+
+    /// <summary>The space that the previous folder of each recent conversion can come to use before it expires.</summary>
+    private readonly Dictionary<InstanceId, (long Bytes, long UntilMs)> _reserved = [];
 
     private ILogger Logger => context.Session.Context.Logger;
 
@@ -113,6 +117,20 @@ internal sealed class SubvolumeConverter(AgentContext context)
         }
     }
 
+    /// <summary>Returns the instances whose conversion has a second folder; see <see cref="CleanUp"/>.</summary>
+    public IReadOnlyList<InstanceId> FindUnfinished()
+    {
+        var paths = context.Self.Paths;
+        return
+        [
+            .. CopyCatalog
+                .ComponentFolders(paths)
+                .SelectMany(folder => Directory.GetDirectories(folder, $"*{AgentPaths.NewSubvolumeSuffix}"))
+                .Select(folder => CopyCatalog.Classify(default, Path.GetRelativePath(paths.Homes, folder)).Instance)
+                .OfType<InstanceId>(),
+        ];
+    }
+
     private static bool IsPlainFolderOnBtrfs(string home) =>
         FileStat.FromPath(home) is { IsFolder: true, IsMountPoint: false }
         && FileSystem.KindOf(home) == FileSystemKind.Btrfs
@@ -120,10 +138,25 @@ internal sealed class SubvolumeConverter(AgentContext context)
 
     /// <summary>
     /// The previous folder keeps the overwritten blocks until it expires, so the data can take twice its size. A tenth of the
-    /// disk must stay free even then.
+    /// disk must stay free even then. Reflinks use almost no space at first, so the free space does not yet show what other
+    /// conversions need.
     /// </summary>
-    private static bool HasSpace(string home, FolderFingerprint fingerprint) =>
-        new DriveInfo(home) is var disk && disk.AvailableFreeSpace - fingerprint.Bytes >= disk.TotalSize / 10;
+    private bool TryReserveSpace(InstanceId instance, string home, long bytes)
+    {
+        var (disk, nowMs) = (new DriveInfo(home), context.Session.Time.NowMs);
+        var available = disk.AvailableFreeSpace - (disk.TotalSize / 10);
+        lock (_lock)
+        {
+            var others = _reserved.Where(other => other.Key != instance && other.Value.UntilMs > nowMs);
+            if (others.Sum(other => other.Value.Bytes) + bytes > available)
+            {
+                return false;
+            }
+
+            _reserved[instance] = (bytes, nowMs + CopyPolicy.DefaultRetentionMs);
+            return true;
+        }
+    }
 
     private bool TryBegin(InstanceId instance)
     {
@@ -157,7 +190,7 @@ internal sealed class SubvolumeConverter(AgentContext context)
         }
 
         var original = FolderFingerprint.Read(home, MaxEntries);
-        if (!HasSpace(home, original))
+        if (!TryReserveSpace(instance, home, original.Bytes))
         {
             throw new IOException("the disk has no space for a second copy of the data");
         }
