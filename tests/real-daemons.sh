@@ -22,7 +22,7 @@ groups=$(python3 tests/schedule.py "tests/EndToEnd/bin/$configuration/net10.0/En
 
 # The long upgrade tests need all earlier releases, and the short one only the previous release.
 release=0.4
-if grep -q 'UpgradeTests-Long ' <<<"$groups"; then release=; fi
+if grep -qF '.UpgradeTests-Long ' <<<"$groups"; then release=; fi
 tests/releases.sh out/releases $release
 case $? in
   0) ;;

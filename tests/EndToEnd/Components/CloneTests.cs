@@ -173,6 +173,10 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         var mixed = $"{Containers("mixed")}  worker: {{ command: [sleep, '1000'] }}\n";
         (await ApplyAsync(mixed, "--detach")).Ok();
         (await Nodes[0].Cli("component", "clone", "mixed", "other", "--yes")).Refused(5, "cannot be isolated", "--no-isolation");
+
+        var open = (await Nodes[0].Cli("component", "clone", "shop", "open", "--no-isolation")).Ok();
+        Assert.Contains("open is not isolated", open.Error, StringComparison.Ordinal);
+        Assert.Equal("single", (await InAsync("open/0/web", callNode)).Ok().Out);
     }
 
     private const string SingleContainer = """
