@@ -21,7 +21,7 @@ public sealed class InstancePauseTests
         await using var driver = new GuardDriver(lab.Folder);
         var pause = new InstancePause(driver, request.Instance, Limit, home: "/dev/shm");
 
-        Assert.InRange(await Task.Run(() => pause.Run(WorkLongerThanTheLimit)), Limit.TotalMilliseconds, double.MaxValue);
+        Assert.Equal(0, await Task.Run(() => pause.Run(WorkLongerThanTheLimit)));
         await lab.StartAsync(request);
         await lab.Written("started");
         var failure = await Assert.ThrowsAsync<SnapshotException>(() => Task.Run(() => pause.Run(WorkLongerThanTheLimit)));

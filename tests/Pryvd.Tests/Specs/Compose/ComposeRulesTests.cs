@@ -187,7 +187,7 @@ public sealed class ComposeRulesTests
         return Assert.Single(specs);
     }
 
-    /// <summary>Returns the path of docker compose 2, or null if it is not installed.</summary>
+    /// <summary>Returns the path of docker compose 2 or later, or null if it is not installed.</summary>
     internal static string? FindDockerCompose() =>
         new[]
         {
@@ -197,7 +197,7 @@ public sealed class ComposeRulesTests
             Environment.GetEnvironmentVariable("DOCKER_COMPOSE"),
         }
             .OfType<string>()
-            .FirstOrDefault(path => File.Exists(path) && Run(path, "/", "version", "--short") is ['2' or '3' or '5', ..]);
+            .FirstOrDefault(path => File.Exists(path) && Run(path, "/", "version", "--short") is [not '1', ..]);
 
     private static string Run(string executable, string folder, params string[] arguments)
     {
