@@ -47,9 +47,10 @@ install: publish
 
 # Builds $(OUT)/publish/pryvd, the self-contained executable that the packages ship and the benchmark measures.
 # Stale ReadyToRun images from a build with other options would make the program abort, so they are deleted first.
+# The analyzers are left to 'make build'.
 publish:
 	rm -rf src/pryvd/obj/Release/net10.0/$(RUNTIME)/R2R
-	dotnet publish src/pryvd --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) \
+	dotnet publish src/pryvd --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) -p:RunAnalyzers=false \
 	  -p:Version=$$(packaging/version.sh program) -p:IncludeSourceRevisionInInformationalVersion=false -p:ContinuousIntegrationBuild=true $(PUBLISH)
 
 # Builds only the client, $(OUT)/client/RUNTIME/pryvd, as a self-contained executable for machines that cannot run the daemon.
