@@ -97,8 +97,8 @@ def list_groups(assembly):
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
     for name in list_classes(assembly, "Length=Long"):
-        seconds, _ = table.get(name.split(".")[-1] + "-Long", (LONG_SECONDS, ()))
-        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", seconds, file_of(name)))
+        seconds, folders = table.get(name.split(".")[-1] + "-Long", (LONG_SECONDS, ()))
+        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", seconds, file_of(name), folders))
     return groups
 
 
@@ -117,6 +117,11 @@ def select(groups, budget):
     for group in sorted(groups, key=priority):
         if group not in selected and sum(other.seconds for other in selected) + group.seconds <= budget:
             selected.append(group)
+
+    left_out = [group.name.split(".")[-1] for group in groups if group not in selected and priority(group)[0] < 2]
+    if left_out:
+        print("The change can also break these groups, which do not fit into the time:", *left_out, file=sys.stderr)
+        print("Run them with 'make e2e ONLY=CLASS' or 'make test-all'.", file=sys.stderr)
     return selected
 
 
