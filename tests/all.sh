@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # all.sh CONFIGURATION: runs every test that needs no outside archive, and continues after failures. 'make test-all' calls this script.
 # Each part writes its output to out/test-all/PART.log. Most tests with real daemons spend their time waiting, so independent parts
-# run in parallel.
+# run in parallel. With RESUME=1, the parts and test classes that passed in the previous run are not repeated.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
@@ -15,11 +15,12 @@ export TEST_JOBS=${TEST_JOBS:-3} SIM_SEEDS=${SIM_SEEDS:-250}
 export STANDBY_SEEDS=${STANDBY_SEEDS:-28}
 unset TEST_SECONDS TEST_PART SIM_MUTATIONS
 machines=$PWD/out/machines
-rm -rf "$RESULTS"
+[ -n "${RESUME:-}" ] || rm -rf "$RESULTS"
 mkdir -p "$RESULTS"
+rm -f "$RESULTS/failed"
 
-# part NAME COMMAND...: runs the command and prints its result and duration.
-part() {
+# step NAME COMMAND...: runs the command and prints its result and duration.
+step() {
   local name=$1 started=$SECONDS
   shift
   echo "$name: started"
@@ -28,6 +29,16 @@ part() {
   else
     echo "$name: FAILED after $((SECONDS - started)) s, see out/test-all/$name.log" | tee -a "$RESULTS/failed"
     return 1
+  fi
+}
+
+# part NAME COMMAND...: the same, unless the part has passed already.
+part() {
+  if [ -e "$RESULTS/$1.passed" ]; then
+    echo "$1: passed earlier, at commit $(cat "$RESULTS/$1.passed")"
+  else
+    rm -f "$RESULTS/$1"-*.trx
+    REPORT=$1 step "$@" && git describe --always --dirty >"$RESULTS/$1.passed"
   fi
 }
 
@@ -50,10 +61,10 @@ run_suites() {
   done
 }
 
-part needs make needs || exit 1
-part quick make test
+step build make needs build BUILD=-p:RunAnalyzers=false || exit 1
+part quick bash tests/run.sh "$CONFIGURATION" quick
 part slow bash tests/run.sh "$CONFIGURATION" slow &
-part packages prepare || { wait; exit 1; }
+step packages prepare || { wait; exit 1; }
 wait
 
 export MADE=1 PRYVD_PROGRAM=$machines/new/publish/pryvd

@@ -25,7 +25,8 @@ run() {
   shift
   names=$(IFS='|' && echo "${*/#/FullyQualifiedName~}")
   dotnet test --nologo "tests/$project/bin/${CONFIGURATION:-Release}/net10.0/$project.dll" \
-    --filter "Length!=Long&($names)" ${RESULTS:+--logger trx --results-directory "$RESULTS"}
+    --filter "Length!=Long&($names)" \
+    ${RESULTS:+--logger "trx;LogFilePrefix=copies-$RANDOM" --results-directory "$RESULTS"}
 }
 
 # inside PROGRAMS PARENT_MOUNT_NAMESPACE

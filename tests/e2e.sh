@@ -6,10 +6,11 @@ cd "$(dirname "$0")/.."
 out=$PWD/${OUT:-out}
 seed=${SEED:-}
 
-# run PROJECT FILTER: prints the results with the output of the tests. RESULTS names a directory in which to save them too.
+# run PROJECT FILTER: prints the results with the output of the tests. They are also saved in the directory RESULTS, under
+# a name that starts with REPORT.
 run() {
   dotnet test --nologo "tests/$1/bin/${CONFIGURATION:-Release}/net10.0/$1.dll" --filter "$2" --logger "console;verbosity=detailed" \
-    ${RESULTS:+--logger trx --results-directory "$RESULTS"}
+    ${RESULTS:+--logger "trx;LogFilePrefix=${REPORT:-e2e}-" --results-directory "$RESULTS"}
 }
 
 # summarize FILTER: prints only the results and the measured figures.

@@ -36,8 +36,10 @@ if grep -qE '(Https|BehindTheDoor)Tests-Long ' <<<"$groups"; then sh tests/insta
 sync
 
 echo "Tests with real daemons: $(cut -d' ' -f1 <<<"$groups" | xargs)"
+# A group that has passed leaves a marker in $results, so that 'make test-all RESUME=1' does not repeat it.
 run_isolated() {
-  unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2"
+  [ ! -e "$results/$1.passed" ] || return 0
+  unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2" && touch "$results/$1.passed"
 }
 export -f run_isolated
 xargs -P "${TEST_JOBS:-2}" -L 1 bash -c 'run_isolated "$@"' - <<<"$groups" || failed=1
