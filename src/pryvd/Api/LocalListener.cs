@@ -41,7 +41,13 @@ internal static class LocalListener
             )
             .UseSockets(sockets => sockets.CreateBoundListenSocket = _ => socket.Bind());
         builder.Services.AddGrpcReflection();
-        builder.Services.Configure<GrpcServiceOptions>(options => options.Interceptors.Add<AuditLog>());
+        builder.Services.Configure<GrpcServiceOptions>(options =>
+        {
+            options.Interceptors.Add<AuditLog>();
+
+            // A failure outside a handler, such as a request that cannot be read, is not logged. Tell the caller its cause.
+            options.EnableDetailedErrors = true;
+        });
         state
             .AddTo(builder.Services)
             .AddSingleton(state.Audit)
