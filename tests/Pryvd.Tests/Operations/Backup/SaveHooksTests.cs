@@ -57,11 +57,9 @@ public sealed class SaveHooksTests : IDisposable
     {
         var hooks = CreateHooks("true") with { PauseLimit = TimeSpan.FromMilliseconds(300) };
         Assert.Null(await hooks.HoldAsync(null!, _ => SaveAsync(), default));
-        Assert.Contains(
-            "0.3 s (pryvd.hold_ms)",
-            await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default),
-            StringComparison.Ordinal
-        );
+        var tooSlow = await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default);
+        Assert.Contains("0.3 s (pryvd.hold_ms)", tooSlow, StringComparison.Ordinal);
+        Assert.Contains("'pryvd node use-btrfs'", tooSlow, StringComparison.Ordinal);
         Assert.Equal(
             "hook freeze exited with code 1: busy",
             await CreateHooks("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default)

@@ -162,7 +162,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             return $"the latest writes of {Instance} could not be copied within the pause limit of "
-                + $"{JobMessages.Time(PauseLimit)} ({SettingRule.PauseLimitMs.Key})";
+                + $"{JobMessages.Time(PauseLimit)} ({SettingRule.PauseLimitMs.Key}). Raise the limit, or keep the data on Btrfs "
+                + "with 'pryvd node use-btrfs'. Btrfs takes instant snapshots, but can halve a busy database's throughput";
         }
     }
 
