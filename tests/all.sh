@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # all.sh CONFIGURATION: runs every test that needs no outside archive, and continues after failures. 'make test-all' calls this script.
-# Each part writes its output to out/test-all/PART.log. Most tests with real daemons spend their time waiting, so independent parts
-# run in parallel. With RESUME=1, the parts and test classes that passed in the previous run are not repeated.
+# Each part writes its output to out/test-all/PART.log. With RESUME=1, the parts and test classes that passed in the previous run
+# are not repeated.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
@@ -68,10 +68,12 @@ step packages prepare || { wait; exit 1; }
 wait
 
 export MADE=1 PRYVD_PROGRAM=$machines/new/publish/pryvd
-part daemons bash tests/run.sh "$CONFIGURATION" daemons &
-run_suites &
+part daemons bash tests/run.sh "$CONFIGURATION" daemons
+
+# The suites do not run beside the tests with real daemons: on two CPUs, the booted machines would make those tests time out.
 # The planted bugs need only CPU time, so they get a low priority, and a compiler server of their own that inherits it.
 part mutations env SIM_MUTATIONS=1 SharedCompilationId=mutations nice bash tests/run.sh "$CONFIGURATION" mutations &
+run_suites
 wait
 
 echo "All parts took $((SECONDS / 60)) minutes."
