@@ -146,7 +146,8 @@ test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 
 # Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian.
-# TEST_JOBS=6 runs six groups of real daemons at once instead of three. RESUME=1 skips what passed in the previous run.
+# TEST_JOBS sets how many groups of real daemons run at once; the default is the number of CPUs.
+# RESUME=1 skips what passed in the previous run.
 test-all:
 	@bash tests/all.sh $(CONFIGURATION)
 

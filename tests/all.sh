@@ -10,7 +10,7 @@ if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
 fi
 
 export CONFIGURATION=${1:-Release} RESULTS=$PWD/out/test-all PRYVD_REQUIRE_ALL=1 UseSharedCompilation=true
-export TEST_JOBS=${TEST_JOBS:-3} SIM_SEEDS=${SIM_SEEDS:-250}
+export TEST_JOBS=${TEST_JOBS:-$(nproc)} SIM_SEEDS=${SIM_SEEDS:-250}
 # 28 seeds kill every participant of a standby sync at every step.
 export STANDBY_SEEDS=${STANDBY_SEEDS:-28}
 unset TEST_SECONDS TEST_PART SIM_MUTATIONS

@@ -42,6 +42,10 @@ run_isolated() {
   unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2" && touch "$results/$1.passed"
 }
 export -f run_isolated
-xargs -P "${TEST_JOBS:-2}" -L 1 bash -c 'run_isolated "$@"' - <<<"$groups" || failed=1
+run_groups() {
+  xargs --no-run-if-empty -P "$1" -L 1 bash -c 'run_isolated "$@"' -
+}
+sed '/ alone$/d' <<<"$groups" | run_groups "${TEST_JOBS:-2}" || failed=1
+sed '/ alone$/!d' <<<"$groups" | run_groups 1 || failed=1
 make --no-print-directory -k packages-test e2e-machines MADE=1 NUMBERS="$results" || failed=1
 exit $failed

@@ -1,4 +1,5 @@
 """schedule.py ASSEMBLY [SECONDS]: selects tests with real daemons and prints one line 'NAME FILTER' for each group, longest first.
+The line of a group that must not run beside another one ends in the word 'alone'.
 
 Without SECONDS all groups are selected. Otherwise groups are taken in this order until their durations add up to SECONDS:
 1. an upgrade from the previous release and a database failover
@@ -23,6 +24,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECENT_SECONDS = 12 * 3600
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
+ALONE = "alone"
 
 # These tests need 4 GB of memory, systemd as process 1, docker or an archive of Pryv.io, or 'make test' runs them.
 ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Docker&Category!=Pryv&FullyQualifiedName!~EndToEnd.StoryTests"
@@ -35,6 +37,12 @@ class Group:
     seconds: int
     file: str = ""
     folders: tuple = ()
+    is_alone: bool = False
+
+    @property
+    def cost(self):
+        """The share of the time budget, which assumes that two groups run at once."""
+        return self.seconds * (2 if self.is_alone else 1)
 
 
 UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.4", 100)
@@ -70,11 +78,11 @@ def read_table():
         if not line or line.startswith("#"):
             continue
         name, seconds, *names = line.split()
-        folders = tuple(os.path.normpath(f"src/pryvd/{folder}") + "/" for folder in names)
+        folders = tuple(os.path.normpath(f"src/pryvd/{folder}") + "/" for folder in names if folder != ALONE)
         for folder in folders:
             if not (ROOT / folder).is_dir():
                 sys.exit(f"tests/EndToEnd/schedule.txt names {folder} for {name}, but that folder does not exist.")
-        table[name] = (int(seconds), folders)
+        table[name] = (int(seconds), folders, ALONE in names)
     return table
 
 
@@ -91,14 +99,13 @@ def file_of(name):
 def list_groups(assembly):
     table = read_table()
     groups = []
-    for name in list_classes(assembly, "Length!=Long"):
-        seconds, folders = table.get(name.split(".")[-1], (DEFAULT_SECONDS, ()))
-        groups.append(Group(name, f"{ELIGIBLE}&Length!=Long&FullyQualifiedName~{name}.", seconds, file_of(name), folders))
+    for condition, suffix, default_seconds in (("Length!=Long", "", DEFAULT_SECONDS), ("Length=Long", "-Long", LONG_SECONDS)):
+        for name in list_classes(assembly, condition):
+            seconds, folders, is_alone = table.get(name.split(".")[-1] + suffix, (default_seconds, (), False))
+            test_filter = f"{ELIGIBLE}&{condition}&FullyQualifiedName~{name}."
+            groups.append(Group(name + suffix, test_filter, seconds, file_of(name), folders, is_alone))
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
-    for name in list_classes(assembly, "Length=Long"):
-        seconds, folders = table.get(name.split(".")[-1] + "-Long", (LONG_SECONDS, ()))
-        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", seconds, file_of(name), folders))
     return groups
 
 
@@ -115,7 +122,7 @@ def select(groups, budget):
 
     selected = [UPGRADE] + [group for group in groups if group.name == DATABASE_FAILOVER]
     for group in sorted(groups, key=priority):
-        if group not in selected and sum(other.seconds for other in selected) + group.seconds <= budget:
+        if group not in selected and sum(other.cost for other in selected) + group.cost <= budget:
             selected.append(group)
 
     left_out = [group.name.split(".")[-1] for group in groups if group not in selected and priority(group)[0] < 2]
@@ -129,7 +136,7 @@ def main():
     groups = list_groups(sys.argv[1])
     selected = select(groups, int(sys.argv[2])) if len(sys.argv) > 2 else groups
     for group in sorted(selected, key=lambda group: -group.seconds):
-        print(group.name, group.filter)
+        print(group.name, group.filter, *([ALONE] if group.is_alone else []))
 
 
 if __name__ == "__main__":

@@ -15,15 +15,9 @@ public abstract class ClusterTest(ITestOutputHelper output) : IDisposable
 
     public void Dispose()
     {
-        try
-        {
-            Nodes.Dispose();
-        }
-        finally
-        {
-            _owned.ForEach(o => o.Dispose());
-            GC.SuppressFinalize(this);
-        }
+        // Containers outlive the daemons, and write to the homes until their engine is disposed.
+        Nodes.Close(afterNodes: () => _owned.ForEach(o => o.Dispose()));
+        GC.SuppressFinalize(this);
     }
 
     /// <summary>

@@ -149,6 +149,41 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         }
     }
 
+    [LabFact("mkfs.btrfs")]
+    [Trait("Length", "Long")]
+    [Trait("requirement", "S8")]
+    public async Task S8_a_plain_home_stays_as_it_is_if_the_disk_could_not_hold_a_second_copy()
+    {
+        var disk = Own(new PrivateDisk("btrfs"));
+        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
+        var home = HomeOn(first);
+        await Task.WhenAll(first.StartAsync(), second.StartAsync());
+        var token = await Nodes.InitAsync();
+        await ApplyAsync(first);
+        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
+        await RequireStandbysAsync(second);
+        (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
+        var makePlain = $"cd {home}/..; cp -a 0 plain; mv 0 old; mv plain 0; rm -r old";
+        Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", makePlain]);
+        Shell.Run("fallocate", "-l", $"{FreeBytes(home) / 2}", $"{home}/large");
+        var written = Acknowledged(home);
+
+        // A conversion is postponed while the node's own disk usage scan reads the home.
+        (await first.Cli("component", "start", "db", "--yes", "--timeout", "60s")).Ok();
+        await Until.Holds(
+            "the conversion is refused",
+            async () =>
+            {
+                (await first.Cli("component", "restart", "db", "--yes", "--timeout", "60s")).Ok();
+                return first.Log.Contains("the disk has no space for a second copy of the data");
+            },
+            Timeout
+        );
+
+        Assert.NotEqual("256", Shell.Run("stat", "-c", "%i", home).Trim());
+        await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(home) > written), Timeout);
+    }
+
     [LabFact("mkfs.btrfs", "losetup")]
     [Trait("requirement", "S8")]
     public async Task S8_homes_are_moved_to_an_empty_disk_but_never_to_one_with_a_file_system()

@@ -187,10 +187,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         var last = writer.Acknowledged.Max();
 
         (await Nodes[0].Cli("backup", "verify", instance)).Ok();
-        Assert.Contains(last, await ReadAsync(database, await PrimaryAsync(database)));
+        Assert.Contains(last, await ReadPrimaryAsync(database));
         (await Nodes[0].Cli("backup", "restore", instance, "--yes")).Ok();
         await WaitUntilHealthyAsync(database);
-        var restored = await ReadAsync(database, await PrimaryAsync(database));
+        var restored = await ReadPrimaryAsync(database);
         Assert.DoesNotContain(before, number => !restored.Contains(number));
         Assert.DoesNotContain(last, restored);
 
@@ -320,12 +320,26 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         );
         _ = isDrained ? (await Nodes[0].Cli("node", "restore", previous.Node)).Ok() : null;
         await WaitUntilHealthyAsync(database);
-        var stored = await ReadAsync(database, await PrimaryAsync(database));
+        var stored = await ReadPrimaryAsync(database);
         Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
     }
 
     private async Task<Copy> PrimaryAsync(IDatabase database) =>
         (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
+
+    /// <summary>Waits for an answer, because a busy machine can make the primary lose its lease and restart.</summary>
+    private async Task<IReadOnlySet<long>> ReadPrimaryAsync(IDatabase database)
+    {
+        IReadOnlySet<long> stored = new HashSet<long>();
+        await Until.Holds(
+            $"the primary of {database.Component} returns its data",
+            async () =>
+                (await CopiesAsync(database)).SingleOrDefault(copy => copy.Role == "primary") is { } primary
+                && (stored = await ReadAsync(database, primary)).Count > 0,
+            Timeout
+        );
+        return stored;
+    }
 
     private static async Task<IReadOnlySet<long>> ReadAsync(IDatabase database, Copy copy)
     {

@@ -157,9 +157,27 @@ public sealed class TestCluster : IDisposable
         return last[0];
     }
 
-    public void Dispose()
+    public void Dispose() => Close(afterNodes: () => { });
+
+    /// <param name="afterNodes">Runs when the nodes have exited, and before their files are deleted.</param>
+    public void Close(Action afterNodes)
     {
         var crashed = _nodes.Where(n => n.HasCrashed).Select(n => n.Name).ToList();
+        try
+        {
+            StopNodes();
+        }
+        finally
+        {
+            afterNodes();
+        }
+
+        Directory.Delete(_folder, recursive: true);
+        Assert.True(crashed.Count == 0, $"exited unexpectedly: {string.Join(", ", crashed)}");
+    }
+
+    private void StopNodes()
+    {
         foreach (var node in _nodes)
         {
             if (Directory.Exists(Path.Combine(node.DataDir, "guard")))
@@ -171,8 +189,5 @@ public sealed class TestCluster : IDisposable
             _output.WriteLine($"===== log of {node.Name} ({node.Listen}), its last {LinesShown} lines");
             node.Log.Tail(LinesShown).ToList().ForEach(_output.WriteLine);
         }
-
-        Directory.Delete(_folder, recursive: true);
-        Assert.True(crashed.Count == 0, $"exited unexpectedly: {string.Join(", ", crashed)}");
     }
 }
