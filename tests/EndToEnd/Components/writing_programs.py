@@ -168,7 +168,9 @@ class Redis(Server):
         os.makedirs(self.folder, exist_ok=True)
 
     def command(self):
-        return ["redis-server", "--port", "0", "--unixsocket", f"{self.place}/s", "--dir", self.folder, "--appendonly", "yes", "--save", "2 1", "--auto-aof-rewrite-min-size", "1mb"]
+        # A process title would overwrite the environment, by which the tests find the processes of a node.
+        return ["redis-server", "--port", "0", "--unixsocket", f"{self.place}/s", "--dir", self.folder, "--appendonly", "yes",
+                "--save", "2 1", "--auto-aof-rewrite-min-size", "1mb", "--set-proc-title", "no"]
 
     def open(self):
         self.connection = socket.socket(socket.AF_UNIX)
