@@ -65,14 +65,9 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
     public async Task S8_a_plain_home_on_Btrfs_becomes_a_subvolume_at_a_restart_unless_it_is_in_use()
     {
         var disk = Own(new PrivateDisk("btrfs"));
-        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
+        var (first, second) = await StartWithStandbyAsync(disk);
         var home = HomeOn(first);
         string OnDisk(string script) => Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", $"cd {home}/..; {script}"]).Trim();
-        await Task.WhenAll(first.StartAsync(), second.StartAsync());
-        var token = await Nodes.InitAsync();
-        await ApplyAsync(first);
-        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
-        await RequireStandbysAsync(second);
 
         // The home becomes a plain folder, as 0.4 made it. A daemon that dies after the exchange leaves the previous home behind.
         (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
@@ -155,13 +150,8 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
     public async Task S8_a_plain_home_stays_as_it_is_if_the_disk_could_not_hold_a_second_copy()
     {
         var disk = Own(new PrivateDisk("btrfs"));
-        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
+        var (first, second) = await StartWithStandbyAsync(disk);
         var home = HomeOn(first);
-        await Task.WhenAll(first.StartAsync(), second.StartAsync());
-        var token = await Nodes.InitAsync();
-        await ApplyAsync(first);
-        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
-        await RequireStandbysAsync(second);
         (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
         var makePlain = $"cd {home}/..; cp -a 0 plain; mv 0 old; mv plain 0; rm -r old";
         Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", makePlain]);
@@ -262,6 +252,18 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
             await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(HomeOn(first)) > before + 100), Timeout);
             Assert.True(await RequireStandbysAsync(second) > before);
         }
+    }
+
+    /// <summary>Starts the database on a node that uses the disk, and waits for its standby on a second node.</summary>
+    private async Task<(Node First, Node Second)> StartWithStandbyAsync(PrivateDisk disk)
+    {
+        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
+        await Task.WhenAll(first.StartAsync(), second.StartAsync());
+        var token = await Nodes.InitAsync();
+        await ApplyAsync(first);
+        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
+        await RequireStandbysAsync(second);
+        return (first, second);
     }
 
     /// <summary>Repeats until no space is left, because the node frees some space when it notices the shortage.</summary>
