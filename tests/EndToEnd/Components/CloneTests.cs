@@ -62,6 +62,7 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal("original", await PageAsync("shop"));
 
         (await node.Cli("component", "clone", "shop", "test")).Refused(5, "exists already");
+        (await node.Cli("component", "clone", "shop", "shop")).Refused(5, "choose another name");
         (await node.Cli("component", "clone", "nothing", "other")).Refused(4);
         (await ApplyAsync(Shop.Replace("component: shop", "component: test", StringComparison.Ordinal))).Refused(5, "is a clone");
         (await node.Cli("component", "scale", "test=2", "--yes")).Exits(5);

@@ -105,9 +105,11 @@ public static class Clones
     /// <summary>Returns why a new clone cannot have this name, or null if it can.</summary>
     public static string? FindNameConflict(ComponentTables running, string name)
     {
-        if (running.Components.ContainsKey(name))
+        if (running.Components.TryGetValue(name, out var existing))
         {
-            return $"component {name} exists already; 'pryvd component delete {name} --purge' deletes it with its data";
+            return existing.Spec.Cloned is null
+                ? $"component {name} exists already and is not a clone; choose another name for the clone"
+                : $"component {name} exists already; 'pryvd component delete {name} --purge' deletes it with its data";
         }
 
         return running.Deleted.GetValueOrDefault(name) is { DataRetention: not DataRetention.Purged }
