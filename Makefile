@@ -146,10 +146,10 @@ test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 
 # Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian.
-# TEST_JOBS sets how many groups of real daemons run at once; the default is the number of CPUs.
+# Another job starts whenever the CPUs have time to spare. TEST_JOBS limits their number; the default is four per CPU.
 # RESUME=1 skips what passed in the previous run.
 test-all:
-	@bash tests/all.sh $(CONFIGURATION)
+	@python3 tests/all.py $(CONFIGURATION)
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace

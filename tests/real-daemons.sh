@@ -36,10 +36,8 @@ if grep -qE '(Https|BehindTheDoor)Tests-Long ' <<<"$groups"; then sh tests/insta
 sync
 
 echo "Tests with real daemons: $(cut -d' ' -f1 <<<"$groups" | xargs)"
-# A group that has passed leaves a marker in $results, so that 'make test-all RESUME=1' does not repeat it.
 run_isolated() {
-  [ ! -e "$results/$1.passed" ] || return 0
-  unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2" && touch "$results/$1.passed"
+  unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2"
 }
 export -f run_isolated
 run_groups() {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh CONFIGURATION PART: runs tests and prints a line of totals. Fails if any test failed. PART is 'quick' for the tests of
-# 'make test', and 'rest' for all others. The parts 'slow', 'mutations' and 'daemons' make up the rest.
+# 'make test', and 'rest' for all others. 'slow' is the part of the rest that needs no real daemons and plants no bugs.
 # RESULTS names a directory in which to keep the results. The totals then include all results in that directory.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -44,22 +44,14 @@ run_slow() {
   done
 }
 
-run_mutations() {
-  run Simulation Mutations Category=Mutation || failed=1
-}
-
-run_daemons() {
-  bash tests/real-daemons.sh || failed=1
-}
-
 case $part in
-  quick | slow | mutations | daemons) "run_$part" ;;
+  quick | slow) "run_$part" ;;
   rest)
     run_slow Category=Mutation
-    run_daemons
+    bash tests/real-daemons.sh || failed=1
     ;;
   *)
-    echo "There is no part '$part'. Use quick, rest, slow, mutations or daemons." >&2
+    echo "There is no part '$part'. Use quick, rest or slow." >&2
     exit 2
     ;;
 esac

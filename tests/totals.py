@@ -2,7 +2,7 @@
 import datetime, glob, html, json, os, re, sys
 passed = failed = skipped = 0
 slow, runs, failures = [], [], []
-for path in sorted(glob.glob(sys.argv[1] + "/*.trx")):
+for path in sorted(glob.glob(sys.argv[1] + "/**/*.trx", recursive=True)):
     report = open(path, encoding="utf-8-sig").read()
     for result in re.findall(r'<UnitTestResult [^>]*outcome="Failed".*?</UnitTestResult>', report, re.S):
         why = re.search(r"<Message>(.*?)</Message>", result, re.S)

@@ -1,5 +1,6 @@
 """run.py FOLDER MODULE...: runs the tests and writes their counts to FOLDER for tests/totals.py. MODULE may end in .Class.test.
-TEST_PART=1/2 selects every second class of those that boot machines."""
+TEST_PART=1/2 selects every second class of those that boot machines.
+run.py --list: prints all classes. The line of a class that must run alone ends in the word 'alone'."""
 
 import io
 import json
@@ -35,7 +36,17 @@ def run(tests):
     return result.testsRun, len(result.skipped), [[test.id(), trace[-1000:]] for test, trace in result.failures + result.errors]
 
 
+def list_classes():
+    modules = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("test_*.py"))
+    for classes, mark in zip(classes_of(modules), ("", " alone")):
+        for tests in classes:
+            kind = type(tests[0])
+            print(f"{kind.__module__}.{kind.__name__}{mark}")
+
+
 def main():
+    if sys.argv[1] == "--list":
+        return list_classes()
     folder, names = pathlib.Path(sys.argv[1]), sys.argv[2:]
     beside, alone = classes_of(names)
     with multiprocessing.Pool(2) as pool:
