@@ -18,8 +18,9 @@ TESTS = REPO / "tests/Pryvd.Tests/bin/Release/net10.0"
 OUT = pathlib.Path(os.environ.get("PRYVD_MACHINES", REPO / "out/machines"))
 
 
-# Polling interval in seconds for conditions inside a machine. Every wait has a deadline.
+# The shortest and the longest polling interval in seconds for conditions inside a machine. Every wait has a deadline.
 PACE = 0.05
+MAX_PACE = 1.0
 
 
 class Failed(AssertionError):
@@ -27,8 +28,10 @@ class Failed(AssertionError):
 
 
 def until(what, condition, patience=30.0, pace=PACE):
-    """Waits until the condition returns a true value, and returns that value. A failed probe is retried."""
-    deadline = time.monotonic() + patience
+    """Waits until the condition returns a true value, and returns that value. A failed probe is retried.
+    Each probe starts processes, so the interval grows to a twentieth of the time waited."""
+    started = time.monotonic()
+    deadline = started + patience
     last = None
     while time.monotonic() < deadline:
         try:
@@ -36,7 +39,7 @@ def until(what, condition, patience=30.0, pace=PACE):
                 return found
         except (Failed, subprocess.SubprocessError) as failure:
             last = failure  # Reported below on timeout.
-        time.sleep(pace)
+        time.sleep(max(pace, min((time.monotonic() - started) / 20, MAX_PACE)))
     raise AssertionError(f"timed out after {patience} s waiting until {what}" + (f"; last error: {last}" if last else ""))
 
 

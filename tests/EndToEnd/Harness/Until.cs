@@ -8,16 +8,18 @@ namespace EndToEnd.Harness;
 public static class Until
 {
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
+    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(15);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Waits until the probe returns a non-null value.</summary>
-    /// <param name="interval">Polling interval. Use a shorter one for short-lived states.</param>
+    /// <param name="interval">A fixed polling interval, for short-lived states.</param>
     public static async Task<T> Found<T>(string what, Func<Task<T?>> probe, TimeSpan? timeout = null, TimeSpan? interval = null)
         where T : class
     {
         var started = Stopwatch.GetTimestamp();
         while (true)
         {
+            var probeStarted = Stopwatch.GetTimestamp();
             if (await probe() is { } found)
             {
                 return found;
@@ -28,9 +30,18 @@ public static class Until
                 waited < (timeout ?? DefaultTimeout),
                 $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}"
             );
-            await Task.Delay(interval ?? PollInterval);
+            await Task.Delay(interval ?? PollInterval(waited, Stopwatch.GetElapsedTime(probeStarted)));
         }
     }
+
+    /// <summary>
+    /// A probe that starts a process would keep a CPU busy for the whole wait, and take it from the daemons. Slow probes are
+    /// therefore repeated less often as the wait gets longer. This adds at most a twentieth to a measured duration.
+    /// </summary>
+    private static TimeSpan PollInterval(TimeSpan waited, TimeSpan probeDuration) =>
+        TimeSpan.FromTicks(
+            Math.Clamp(Math.Min(waited.Ticks / 20, probeDuration.Ticks * 20), MinPollInterval.Ticks, MaxPollInterval.Ticks)
+        );
 
     /// <summary>Waits until the condition holds; returns how long that took.</summary>
     public static async Task<TimeSpan> Holds(
