@@ -60,7 +60,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
         await RunAsync("make", "1", home);
         using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-        using var idle = Process.Start("sleep", "60");
+        using var idle = StartIdleProcess();
         var (folder, source) = (
             new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"),
             new PausableSource(
@@ -93,7 +93,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     {
         var (home, now) = (Directory.CreateDirectory($"{_lab.Folder}/replaced").FullName, 0L);
         using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-        using var idle = Process.Start("sleep", "60");
+        using var idle = StartIdleProcess();
         var (folder, source) = (
             new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"),
             new PausableSource(
@@ -301,6 +301,9 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
         return await RsyncDifferences.UnexpectedAsync(await RunAsync("compare", snapshot, tree));
     }
+
+    /// <summary>Stands in for an instance. It waits for input, so it runs for as long as the test takes.</summary>
+    private static Process StartIdleProcess() => Process.Start(new ProcessStartInfo("cat") { RedirectStandardInput = true })!;
 
     private static Process Start(params string[] arguments) =>
         Process.Start(
