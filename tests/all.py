@@ -20,8 +20,6 @@ PUBLISHED = f"PRYVD_PROGRAM={shlex.quote(str(MACHINES))}/new/publish/pryvd"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"
-# Daemons without a network namespace of their own listen on fixed addresses.
-HOST_NETWORK = Limit("host network", 1)
 BOOTED_MACHINES = Limit("booted machines", os.cpu_count())
 
 # Only this job installs packages on the host, because two runs of apt would block each other.
@@ -62,7 +60,7 @@ def unit_jobs():
     # The planted bugs get a compiler server of their own, which inherits their low priority.
     mutations = dotnet_test("Simulation", "Category=Mutation", "mutations") + " -- xUnit.ParallelizeTestCollections=false"
     return [
-        Job("quick", part("quick"), limit=HOST_NETWORK),
+        Job("quick", part("quick")),
         Job("slow", part("slow"), after=("quick",)),
         Job("mutations", f"SIM_MUTATIONS=1 SharedCompilationId=mutations {mutations}", Mode.BACKGROUND, after=(PACKAGES.name,)),
     ]
@@ -92,7 +90,7 @@ def suite_jobs():
         return Job(name, f"REPORT={name} {PUBLISHED} tests/e2e.sh {name}", after=(PACKAGES.name,), **more)
 
     return [
-        suite("deploy", limit=HOST_NETWORK),
+        suite("deploy", mode=Mode.ALONE),
         suite("docker"),
         suite("observers", mode=Mode.ALONE),
         Job("copies", f"{PUBLISHED} make e2e-copies MADE=1", after=(PACKAGES.name, TREES.name)),

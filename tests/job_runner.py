@@ -25,7 +25,7 @@ class Mode(enum.Enum):
     SHARED = enum.auto()
     # Measures time or needs all CPUs. Only a background job runs beside it.
     ALONE = enum.auto()
-    # Needs only CPU time, and gets what the other jobs leave over. One runs at a time.
+    # Needs only CPU time, and gets what the other jobs leave over. Shared jobs leave none, so it starts after the last of them.
     BACKGROUND = enum.auto()
 
 
@@ -78,7 +78,7 @@ class RunningJob:
             return None
         cgroup = CPU_CGROUP / f"pryvd-tests-{self.job.name}"
         cgroup.mkdir(exist_ok=True)
-        (cgroup / "cpu.shares").write_text("20" if self.job.mode is Mode.BACKGROUND else "1024")
+        (cgroup / "cpu.shares").write_text("100" if self.job.mode is Mode.BACKGROUND else "1024")
         return cgroup
 
     def _set_priority(self):
@@ -94,9 +94,10 @@ class RunningJob:
     def wait(self):
         self.process.wait()
         if self._cgroup:
-            # A compiler server can outlive the job. The next run reuses its group.
-            with contextlib.suppress(OSError):
-                self._cgroup.rmdir()
+            # Container engines leave groups below the job's. A group with a compiler server stays, and the next run reuses it.
+            for folder, _, _ in os.walk(self._cgroup, topdown=False):
+                with contextlib.suppress(OSError):
+                    os.rmdir(folder)
 
 
 class JobRunner:
@@ -141,7 +142,8 @@ class JobRunner:
             return next((job for job in ready if job.mode is mode), None)
 
         foreground = [job for job in active if job.mode is not Mode.BACKGROUND]
-        if len(foreground) == len(active) and first(Mode.BACKGROUND):
+        has_shared_jobs = any(job.mode is Mode.SHARED for job in waiting if not set(job.after) & set(self.failed))
+        if len(foreground) == len(active) and not has_shared_jobs and first(Mode.BACKGROUND):
             return first(Mode.BACKGROUND)
         if not foreground:
             return first(Mode.SHARED) or first(Mode.ALONE)
