@@ -129,8 +129,9 @@ def run_all():
     if runner.failed:
         return runner.failed
 
-    if not is_package_current():
-        marker(PACKAGES.name).unlink(missing_ok=True)
+    # The scripts for trees and releases check for themselves what is up to date.
+    for job in [TREES, RELEASES] + ([] if is_package_current() else [PACKAGES]):
+        marker(job.name).unlink(missing_ok=True)
     jobs = [PACKAGES, TREES, RELEASES, *unit_jobs(), *machine_jobs(), *suite_jobs(), *daemon_jobs()]
     runner.passed.update(job.name for job in jobs if marker(job.name).exists())
     jobs = [job for job in jobs if job.name not in runner.passed]

@@ -4,7 +4,8 @@
 set -eu
 tree=$1 bare=$2
 offered="restic rsync podman catatonit runc iptables nftables conntrack wireguard-tools wireguard-go nginx-light lego curl openssl ca-certificates"
-[ "$(cat "$bare/.complete" 2>/dev/null)" != "$offered" ] || exit 0
+version="2 $offered"
+[ "$(cat "$bare/.complete" 2>/dev/null)" != "$version" ] || exit 0
 
 inside() { chroot "$bare" env DEBIAN_FRONTEND=noninteractive "$@" >&2; }
 
@@ -21,6 +22,21 @@ inside apt-get purge -y -q restic rsync
 inside apt-get clean
 # shellcheck disable=SC2086 # word splitting is intended
 inside apt-get install -y -q --download-only $offered
+rm "$bare/etc/apt/apt.conf.d/90small"
+
+# wireguard-tools recommends a kernel. This empty package stands in for it, so that a test can check that it is not installed.
+kernel=$(mktemp -d)
+mkdir -m 755 "$kernel/DEBIAN"
+cat >"$kernel/DEBIAN/control" <<'CONTROL'
+Package: linux-image-unwanted
+Version: 1
+Architecture: all
+Maintainer: The pryvd authors <maintainers@pryvd.invalid>
+Provides: wireguard-modules (= 1.0.0)
+Description: stands in for a kernel
+CONTROL
+dpkg-deb --build "$kernel" "$bare/var/cache/apt/archives/linux-image-unwanted.deb" >&2
+rm -r "$kernel"
 
 mkdir -p "$bare/srv/packages"
 cd "$bare/srv/packages"
@@ -32,4 +48,4 @@ for file in "$bare"/var/cache/apt/archives/*.deb; do
 done >Packages
 echo 'deb [trusted=yes] file:/srv/packages ./' >"$bare/etc/apt/sources.list"
 rm -rf "$bare/usr/sbin/policy-rc.d" "$bare"/var/lib/apt/lists/* "$bare"/var/cache/apt/*.bin
-echo "$offered" >"$bare/.complete"
+echo "$version" >"$bare/.complete"

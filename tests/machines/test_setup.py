@@ -30,6 +30,7 @@ class FromLaptop(OnMachines):
         start = time.monotonic()
         laptop.pryvd("cluster", "create", "prod", "root@n1", "root@n2", "root@n3", "--yes")
         self.measured("cluster create", f"{seconds_since(start):.0f} s")
+        self.assertEqual("", site[0].run("dpkg-query", "--show", "linux-image-*", check=False).stdout, "a kernel was installed")
         self.deploy(site, laptop)
         self.measured("from bare machines to an answer over HTTPS", f"{seconds_since(start):.0f} s")
 

@@ -65,7 +65,7 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
         if (Packages.Count > 0)
         {
             report($"installing {string.Join(", ", Packages)}");
-            await machine.RunAsync("install packages", $"{Preamble}logged {InstallCommand} {string.Join(' ', Packages)}");
+            await machine.RunAsync("install packages", Preamble + string.Join('\n', InstallSteps()));
         }
 
         if (Pryvd is not null)
@@ -87,6 +87,19 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
 
         await machine.RunAsync("start pryvd", Preamble + string.Join('\n', steps));
     }
+
+    /// <summary>
+    /// Debian's WireGuard packages recommend a kernel module. On a machine that does not run Debian's own kernel, apt would
+    /// install a kernel to provide it, so these packages are installed without their recommendations.
+    /// </summary>
+    private IEnumerable<string> InstallSteps() =>
+        Packages
+            .GroupBy(package =>
+                PackageManager == "apt-get" && package.StartsWith("wireguard-", StringComparison.Ordinal)
+                    ? $"{InstallCommand} --no-install-recommends"
+                    : InstallCommand
+            )
+            .Select(packages => $"logged {packages.Key} {string.Join(' ', packages)}");
 
     private string InstallCommand =>
         PackageManager switch
