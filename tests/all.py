@@ -101,17 +101,18 @@ def marker(name):
     return RESULTS / f"{name}.passed"
 
 
+def current_commit():
+    return schedule.git("describe", "--always", "--dirty")
+
+
 def mark_passed(name):
-    marker(name).write_text(schedule.git("describe", "--always", "--dirty") + "\n")
+    marker(name).write_text(current_commit() + "\n")
 
 
 def is_package_current():
-    """Whether the packages of the previous run were built from the current sources."""
-    if not marker(PACKAGES.name).exists():
-        return False
-    commit = marker(PACKAGES.name).read_text().strip()
-    inputs = ["src", "packaging", "examples", "docs", "*.props", "global.json", "Makefile"]
-    return subprocess.run(["git", "diff", "--quiet", commit, "--", *inputs], stderr=subprocess.DEVNULL, check=False).returncode == 0
+    """Whether the previous run built the packages from this commit, and no file has changed since."""
+    commit = current_commit()
+    return marker(PACKAGES.name).exists() and marker(PACKAGES.name).read_text().strip() == commit and not commit.endswith("-dirty")
 
 
 def remove_results(name):
