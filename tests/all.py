@@ -6,6 +6,7 @@ Each job writes its output to out/test-all/JOB.log. With RESUME=1, the tests tha
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -155,6 +156,10 @@ def main():
     if not os.environ.get("RESUME"):
         shutil.rmtree(RESULTS, ignore_errors=True)
     RESULTS.mkdir(parents=True, exist_ok=True)
+
+    # The jobs run in sessions of their own, so they end only if this process passes the signal on.
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
 
     started = time.monotonic()
     try:
