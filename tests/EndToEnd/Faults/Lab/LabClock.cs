@@ -20,6 +20,8 @@ public sealed class LabClock : IDisposable
                 ["FAKETIME_TIMESTAMP_FILE"] = Setting,
                 ["FAKETIME_CACHE_DURATION"] = "1",
                 ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
+                // This workaround makes timed waits return at once, and the runtime's threads would then spin.
+                ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
             },
         };
 
