@@ -147,7 +147,7 @@ test-rest: needs build
 
 # Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian.
 # Another job starts whenever the CPUs have time to spare. TEST_JOBS limits their number; the default is four per CPU.
-# RESUME=1 skips what passed in the previous run.
+# RESUME=1 skips what passed in the previous run. ONLY="deploy Upgrading" runs only these jobs.
 test-all:
 	@python3 tests/all.py $(CONFIGURATION)
 

@@ -1,6 +1,7 @@
 """all.py CONFIGURATION: runs every test that needs no outside archive, and continues after failures. 'make test-all' calls this script.
 
 Each job writes its output to out/test-all/JOB.log. With RESUME=1, the tests that passed in the previous run are not repeated.
+ONLY="NAME..." selects jobs by their names, such as 'deploy', 'Upgrading' or 'HttpsTests-Long'.
 """
 
 import os
@@ -21,6 +22,7 @@ PUBLISHED = f"PRYVD_PROGRAM={shlex.quote(str(MACHINES))}/new/publish/pryvd"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"
+UNIT_TESTS = Limit("unit tests", 1)
 BOOTED_MACHINES = Limit("booted machines", os.cpu_count())
 
 # Only this job installs packages on the host, because two runs of apt would block each other.
@@ -61,8 +63,8 @@ def unit_jobs():
     # The planted bugs get a compiler server of their own, which inherits their low priority.
     mutations = dotnet_test("Simulation", "Category=Mutation", "mutations") + " -- xUnit.ParallelizeTestCollections=false"
     return [
-        Job("quick", part("quick")),
-        Job("slow", part("slow"), after=("quick",)),
+        Job("quick", part("quick"), limit=UNIT_TESTS),
+        Job("slow", part("slow"), limit=UNIT_TESTS),
         Job("mutations", f"SIM_MUTATIONS=1 SharedCompilationId=mutations {mutations}", Mode.BACKGROUND, after=(PACKAGES.name,)),
     ]
 
@@ -124,6 +126,20 @@ def remove_results(name):
             path.unlink()
 
 
+def short_name(job):
+    """The name without the namespace or module of the class."""
+    return job.name.split(".")[-1]
+
+
+def select(jobs, names):
+    """Returns the jobs with these short names, or all jobs if there are no names."""
+    unknown = set(names) - {short_name(job) for job in jobs}
+    if unknown:
+        known = sorted(short_name(job) for job in jobs)
+        sys.exit(f"There is no job {', '.join(sorted(unknown))}. The jobs are: {' '.join(known)}")
+    return [job for job in jobs if not names or short_name(job) in names]
+
+
 def run_all():
     """Returns the names of the jobs that failed or did not run."""
     runner = JobRunner(RESULTS, int(os.environ.get("TEST_JOBS", 4 * os.cpu_count())), mark_passed)
@@ -134,7 +150,8 @@ def run_all():
     # The scripts for trees and releases check for themselves what is up to date.
     for job in [TREES, RELEASES] + ([] if is_package_current() else [PACKAGES]):
         marker(job.name).unlink(missing_ok=True)
-    jobs = [PACKAGES, TREES, RELEASES, *unit_jobs(), *machine_jobs(), *suite_jobs(), *daemon_jobs()]
+    tests = [*unit_jobs(), *machine_jobs(), *suite_jobs(), *daemon_jobs()]
+    jobs = [PACKAGES, TREES, RELEASES, *select(tests, os.environ.get("ONLY", "").split())]
     runner.passed.update(job.name for job in jobs if marker(job.name).exists())
     jobs = [job for job in jobs if job.name not in runner.passed]
     report(f"{len(jobs)} jobs to run")
