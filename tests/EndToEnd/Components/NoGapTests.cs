@@ -158,6 +158,8 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
         handler.SslOptions.RemoteCertificateValidationCallback = (_, presented, _, _) => presented?.Subject == "CN=shop.example";
         var door = new HttpClient(handler) { BaseAddress = new Uri("https://127.0.0.1:18443") };
         door.DefaultRequestHeaders.Host = "shop.example";
+        // nginx closes idle connections when it reloads. A browser repeats a request that meets such a close; HttpClient may not.
+        door.DefaultRequestHeaders.ConnectionClose = true;
         await Until.Holds("the door is open", async () => await RequestAsync(door, 1) == "OK version 1");
         return door;
     }
@@ -191,7 +193,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
         }
         catch (HttpRequestException failure)
         {
-            return failure.Message;
+            return $"{failure.Message} {failure.InnerException?.Message}";
         }
     }
 }

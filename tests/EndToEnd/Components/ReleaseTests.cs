@@ -24,10 +24,9 @@ public sealed class ReleaseTests(ITestOutputHelper output) : ClusterTest(output)
         var finish = Nodes[0].PathOf("finish");
         (await ApplyAsync(3, $"until test -e {finish}; do sleep 0.1; done", "--detach")).Ok();
         await Until.Holds("the migration has begun", () => Task.FromResult(Steps == "begun2 begun3"));
+        await Until.Holds("the leader knows that the migration runs", () => ExplanationContainsAsync("release hook is running"));
         (await ApplyAsync(4, "true", "--detach")).Ok();
-        await Until.Holds("the second update waits", async () =>
-            (await Nodes[0].Cli("component", "explain", "web/0")).Out.Contains("is not interrupted", StringComparison.Ordinal)
-        );
+        await Until.Holds("the second update waits", () => ExplanationContainsAsync("is not interrupted"));
         await File.WriteAllTextAsync(finish, "");
         (await ApplyAsync(4, "true")).Ok();
         Assert.StartsWith("begun2 begun3 ended3 ", Steps, StringComparison.Ordinal);
@@ -48,6 +47,9 @@ public sealed class ReleaseTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[0].Cli("backup", "create", "web/0", "--timeout", "60s")).Ok();
         Assert.Equal("web2", await RestoreAsync());
     }
+
+    private async Task<bool> ExplanationContainsAsync(string text) =>
+        (await Nodes[0].Cli("component", "explain", "web/0")).Out.Contains(text, StringComparison.Ordinal);
 
     private async Task<string> RestoreAsync()
     {
