@@ -54,7 +54,7 @@ def in_own_network(command):
     return "unshare --net bash -c " + shlex.quote(f"ip link set lo up && {command}")
 
 
-def part(name):
+def unit_test_command(name):
     """A part of tests/run.sh. It gets its own folder, because it fails if any result in the folder is a failure."""
     return f'RESULTS="$RESULTS/{name}" bash tests/run.sh {CONFIGURATION} {name}'
 
@@ -63,8 +63,8 @@ def unit_jobs():
     # The planted bugs get a compiler server of their own, which inherits their low priority.
     mutations = dotnet_test("Simulation", "Category=Mutation", "mutations") + " -- xUnit.ParallelizeTestCollections=false"
     return [
-        Job("quick", part("quick"), limit=UNIT_TESTS),
-        Job("slow", part("slow"), limit=UNIT_TESTS),
+        Job("quick", unit_test_command("quick"), limit=UNIT_TESTS),
+        Job("slow", unit_test_command("slow"), limit=UNIT_TESTS),
         Job("mutations", f"SIM_MUTATIONS=1 SharedCompilationId=mutations {mutations}", Mode.BACKGROUND, after=(PACKAGES.name,)),
     ]
 

@@ -134,8 +134,8 @@ class JobRunner:
 
     def _next(self, waiting, cpu_usage):
         active = [running.job for running in self._running]
-        usage = collections.Counter(job.limit for job in active if job.limit)
-        exhausted = {limit for limit, count in usage.items() if count >= limit.max_jobs}
+        jobs_per_limit = collections.Counter(job.limit for job in active if job.limit)
+        exhausted = {limit for limit, count in jobs_per_limit.items() if count >= limit.max_jobs}
         ready = [job for job in waiting if self.passed.issuperset(job.after) and job.limit not in exhausted]
 
         def first(mode):
