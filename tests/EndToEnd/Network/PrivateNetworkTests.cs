@@ -143,6 +143,44 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         await WaitForOutputAsync("1", () => Task.FromResult(Lab.Run(0, "sh", "-c", "wg show pryvd0 peers | wc -l")));
     }
 
+    [NetworkFact]
+    [Trait("Length", "Long")]
+    public async Task After_a_reboot_programs_and_the_follow_hook_wait_for_the_tunnel()
+    {
+        await Nodes.FormAsync(Lab.HabitatOf(0), Lab.HabitatOf(1), Lab.HabitatOf(2));
+        await EnableAsync();
+        var log = Nodes[0].PathOf("starts.log");
+        string Record(string name) => $"grep -q ^pryvd0 /proc/net/route && echo {name} up >> {log} || echo {name} down >> {log}";
+        await ApplyAsync(
+            $$"""
+            component: app
+            count: each_node
+            command: [sh, -c, '{{Record("app")}}; exec sleep 1000']
+            ---
+            component: db
+            replicas: 3
+            command: [sleep, "1000"]
+            hooks: { follow: [sh, -c, '{{Record("follow")}}'], promote: ["true"] }
+            """
+        );
+        var host = (await InstancesAsync("db")).Where(replica => replica.Role == "follower").Max(replica => HostOf(replica.Node));
+
+        Nodes[host].Kill();
+        Lab.Network.PowerOff(host);
+        await File.WriteAllTextAsync(log, "");
+        Lab.SlowDown(host, "wg");
+        Lab.PowerOn(host);
+        await Nodes[host].StartAsync();
+
+        await Until.Holds(
+            "the program and the hook have run",
+            async () => (await File.ReadAllLinesAsync(log)).Length >= 2,
+            Timeout,
+            Poll
+        );
+        Assert.Equal(["app up", "follow up"], (await File.ReadAllLinesAsync(log)).Order(StringComparer.Ordinal));
+    }
+
     private async Task JoinAsync(int host)
     {
         var node = Nodes.Add(habitat: Lab.HabitatOf(host) with { Bound = new IPEndPoint(IPAddress.Any, PeerPort) });

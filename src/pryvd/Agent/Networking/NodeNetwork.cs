@@ -100,6 +100,9 @@ internal sealed partial class NodeNetwork : IDisposable
 
     private string Problem => new[] { _error, _keyReporter.Rejection, _hostsError }.FirstOrDefault(text => text.Length > 0, "");
 
+    /// <summary>Whether the tunnel is not up yet, and no attempt to set it up has failed.</summary>
+    private bool IsSettingUp => _plan is null && _error.Length == 0;
+
     private bool IsLookupDue => Clock.GetElapsedTime(_lookedUpAt) > LookupInterval;
 
     private NodeId Self => new(_session.NodeId);
@@ -175,7 +178,13 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Prepares an instance's start: waits until the firewall protects its ports, and adds the known host names to a container's
+    /// Waits until this node has set up the private network, if it is enabled. After a reboot, a program would otherwise run
+    /// before it can reach other nodes. Returns without an error if the setup fails or takes too long.
+    /// </summary>
+    public Task WaitUntilReadyAsync(CancellationToken cancel) => WaitUntilReadyAsync(_session.Store.Read(), cancel);
+
+    /// <summary>
+    /// Prepares an instance's start: waits for the firewall and the tunnel, and adds the known host names to a container's
     /// request.
     /// </summary>
     /// <exception cref="DriverException">The instance's ports would be unprotected.</exception>
@@ -187,13 +196,7 @@ internal sealed partial class NodeNetwork : IDisposable
             return request;
         }
 
-        var startedAt = Clock.GetTimestamp();
-        WakeUp();
-        while (!IsProtected(view.Position.Index) && Clock.GetElapsedTime(startedAt) < StartTimeout)
-        {
-            await Task.Delay(StartPollInterval, Clock, cancel);
-        }
-
+        await WaitUntilReadyAsync(view, cancel);
         var assignment = view.State.Running.Assignments.Find(request.Instance.Parent);
         if (!IsProtected(view.Position.Index) && assignment is not null && NetworkPlanner.PrivatePorts(assignment).Any())
         {
@@ -240,6 +243,21 @@ internal sealed partial class NodeNetwork : IDisposable
         catch (Exception end) when (end is OperationCanceledException or StoreException && stop.IsCancellationRequested)
         {
             // This node has stopped taking part in the cluster.
+        }
+    }
+
+    private async Task WaitUntilReadyAsync(ReadView view, CancellationToken cancel)
+    {
+        if (view.State.Cluster?.Network is null)
+        {
+            return;
+        }
+
+        var startedAt = Clock.GetTimestamp();
+        WakeUp();
+        while ((!IsProtected(view.Position.Index) || IsSettingUp) && Clock.GetElapsedTime(startedAt) < StartTimeout)
+        {
+            await Task.Delay(StartPollInterval, Clock, cancel);
         }
     }
 

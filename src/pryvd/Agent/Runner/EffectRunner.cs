@@ -369,6 +369,7 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task FollowAsync(AgentEffect.Follow follow)
     {
+        await _context.Network.WaitUntilReadyAsync(_stop);
         var error = await RoleHooks.FollowAsync(_context.Hooks, follow.Assignment, _stop);
         await _post(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, error));
     }

@@ -61,6 +61,19 @@ public sealed class LabMachines : IDisposable
             }
         )!;
 
+    /// <summary>Makes each call of a program in /usr/bin take two seconds longer on one host.</summary>
+    public void SlowDown(int host, string program)
+    {
+        const string script = """
+            set -e
+            [ "$(readlink /proc/self/ns/mnt)" != "$(readlink /proc/$PPID/ns/mnt)" ]
+            mount -t tmpfs none /usr/local/sbin
+            printf '#!/bin/sh\nsleep 2\nexec /usr/bin/%s "$@"\n' "$0" > "/usr/local/sbin/$0"
+            chmod 755 "/usr/local/sbin/$0"
+            """;
+        Run(host, "sh", "-c", script, program);
+    }
+
     /// <summary>
     /// Clears what the kernel of a host that was powered off would have forgotten, and plugs the host in again.
     /// </summary>
