@@ -36,6 +36,14 @@ public sealed record NodeReport
     /// <summary>The node has applied everything up to this index.</summary>
     public required long Applied { get; init; }
 
+    /// <summary>
+    /// The node's proxies and private network reflect the cluster state up to this index. Null if the node has neither.
+    /// </summary>
+    public long? RoutingIndex { get; init; }
+
+    /// <summary>Whether the node asks how far the routing of all nodes has been updated.</summary>
+    public bool AwaitsRouting { get; init; }
+
     /// <summary>The daemon is about to stop as planned.</summary>
     public bool Stopping { get; init; }
 

@@ -36,6 +36,9 @@ public sealed record NodeView
 
     public required long Applied { get; init; }
 
+    /// <inheritdoc cref="NodeReport.RoutingIndex"/>
+    public long? RoutingIndex { get; init; }
+
     /// <summary>The leader's applied index when this report arrived.</summary>
     public long LeaderApplied { get; init; } = long.MaxValue;
 
@@ -97,6 +100,7 @@ public sealed record NodeView
                     : null,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
+                RoutingIndex = report.RoutingIndex,
                 Stopping = report.Stopping,
                 MachineEnds = report.MachineEnds,
                 Work = report.Work,

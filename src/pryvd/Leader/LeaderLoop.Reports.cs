@@ -38,7 +38,7 @@ public sealed partial class LeaderLoop
 
         if (report.Claims.Count == 0 && !report.Stopping)
         {
-            _effects.Add(new LeaderEffect.Reply(reported.Ticket, Reply(report.Node)));
+            _effects.Add(new LeaderEffect.Reply(reported.Ticket, Reply(report)));
             return;
         }
 
@@ -133,7 +133,7 @@ public sealed partial class LeaderLoop
         }
 
         var ttl = Timing.LeaseTtl + grace;
-        var reply = Reply(waiting.Report.Node);
+        var reply = Reply(waiting.Report);
         foreach (var claim in waiting.Report.Claims.Where(claim => IsValid(claim, waiting.Report.Node)))
         {
             _leases = _leases.Grant(claim, waiting.Report, waiting.ReceivedAt, ttl);
@@ -161,14 +161,20 @@ public sealed partial class LeaderLoop
         && assignment.Generation == claim.Generation
         && !_undecided.Contains(claim.Instance);
 
-    private AgentReportReply Reply(NodeId node) =>
+    private AgentReportReply Reply(NodeReport report) =>
         new()
         {
-            HomesMark = _view.Find(node) is { Homes: { IsKnown: true } homes } ? homes.Hash : 0,
+            HomesMark = _view.Find(report.Node) is { Homes: { IsKnown: true } homes } ? homes.Hash : 0,
             IntervalMs = (int)Timing.ReportInterval.TotalMilliseconds,
             Epoch = _epoch.Value,
             Applied = _applied.Value,
+            Routing = report.AwaitsRouting ? FindRoutingLag() : null,
         };
+
+    private RoutingLag? FindRoutingLag() =>
+        RoutingProgress.FindSlowest(_state, _view, Timing, _now) is { } slowest
+            ? new RoutingLag { Node = slowest.Node.Name, Index = slowest.Index }
+            : null;
 
     private void RejectOlderReport(Dictionary<NodeId, PendingReport> reports, NodeId node)
     {

@@ -73,6 +73,8 @@ internal static class ReportReader
                 [.. report.Homes.Select(home => InstanceId.FromNumber(home.Component, home.Ordinal))]
             ),
             Applied = report.Applied,
+            RoutingIndex = report.HasRoutingIndex ? report.RoutingIndex : null,
+            AwaitsRouting = report.AwaitsRouting,
             Stopping = report.Stopping,
             MachineEnds = report.MachineEnds,
             Positions = report

@@ -75,6 +75,30 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
     }
 
     [NetworkFact]
+    public async Task An_instance_keeps_running_while_a_stalled_node_may_still_send_it_connections()
+    {
+        await Nodes.FormAsync(Lab.HabitatOf(0), Lab.HabitatOf(1), Lab.HabitatOf(2));
+        await EnableAsync();
+        var stopped = Nodes[0].PathOf("stopped");
+        await ApplyAsync(
+            $$"""
+            component: web
+            command: [sh, -c, 'trap "touch {{stopped}}; exit" TERM; while :; do sleep 0.1; done']
+            constraints: [{ tag: node, is: n1 }]
+            ports: { http: { internal: 80 } }
+            """
+        );
+
+        Nodes[2].Pause();
+        var pausedAt = DateTime.UtcNow;
+        (await Nodes[0].Cli("component", "stop", "web", "--yes", "--timeout", "90s")).Ok();
+        Nodes[2].Resume();
+
+        // A node becomes unreachable 3.5 s after its last report, which it sent at most a second before the pause.
+        Assert.InRange(File.GetLastWriteTimeUtc(stopped) - pausedAt, TimeSpan.FromSeconds(2.5), Timeout);
+    }
+
+    [NetworkFact]
     [Trait("Length", "Long")]
     public async Task Obstacles_are_named_before_and_after_the_network_is_on_and_only_trusted_nodes_may_call()
     {

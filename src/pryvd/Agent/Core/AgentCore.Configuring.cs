@@ -97,7 +97,7 @@ public sealed partial class AgentCore
             .ToList();
         if (changed.Count > 0)
         {
-            _instances[runtime.Instance] = runtime with { ReloadingRun = run.Run };
+            _instances[runtime.Instance] = runtime with { ReloadingRun = run.Run, ReloadingIndex = _renderedIndex };
             _effects.Add(new AgentEffect.NotifyReload(run, assignment, configuration, changed));
         }
     }
@@ -111,7 +111,12 @@ public sealed partial class AgentCore
         }
 
         var isRunning = runtime.Current?.Run == notified.Run;
-        _instances[notified.Instance] = runtime with { ReloadingRun = null, ReloadError = isRunning ? Clip(notified.Error) : "" };
+        _instances[notified.Instance] = runtime with
+        {
+            ReloadingRun = null,
+            ReloadedIndex = runtime.ReloadingIndex,
+            ReloadError = isRunning ? Clip(notified.Error) : "",
+        };
         if (isRunning)
         {
             SetNotifiedHashes(notified.Instance, runtime.NotifiedHashes.SetItems(notified.ContentHashes));

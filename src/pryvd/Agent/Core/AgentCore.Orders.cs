@@ -261,6 +261,7 @@ public sealed partial class AgentCore
         var sentAtMs = _reporting.SentAtMs;
         _reporting = _reporting.Answered(reply.IntervalMs, reply.HomesMark);
         _confirmed = (new Epoch(reply.Epoch), new LogIndex(reply.Applied));
+        OnRoutingAnswered(reply);
         var grants = reply
             .Leases.Where(_ => reply.Epoch == _assignments.Epoch.Value)
             .ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));

@@ -121,16 +121,16 @@ public sealed partial class AgentCore
 
         if (runtime.Draining?.Run != run)
         {
-            _instances[runtime.Instance] = runtime = runtime with { Draining = (run, _nowMs), OpenConnections = null };
+            _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs), OpenConnections = null };
         }
 
-        var reloadedAtMs = runtime.Draining!.Value.SinceMs + StandIns.ProxyReloadMs;
-        if (_nowMs < reloadedAtMs)
+        if (!HasRoutingSettled(RuntimeOf(runtime.Instance), StandIns.ProxyReloadMs))
         {
-            Wake(reloadedAtMs);
             return true;
         }
 
+        runtime = RuntimeOf(runtime.Instance);
+        var reloadedAtMs = runtime.Draining!.SettledAtMs(StandIns.ProxyReloadMs)!.Value;
         if (runtime.OpenConnections is { IsEmpty: true } || _nowMs >= reloadedAtMs + StandIns.MaxFinishMs)
         {
             return false;
@@ -204,7 +204,7 @@ public sealed partial class AgentCore
         }
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port)));
-        var isFinishing = runtime.Draining is { } draining && _nowMs >= draining.SinceMs + StandIns.ProxyReloadMs;
+        var isFinishing = runtime.Draining?.SettledAtMs(StandIns.ProxyReloadMs) is { } settledAtMs && _nowMs >= settledAtMs;
         _instances[read.Instance] = runtime with
         {
             ListeningRun = routed.All(read.Listening.Contains) ? read.Run : runtime.ListeningRun,

@@ -10,12 +10,6 @@ public sealed partial class AgentCore
     private const int ShortenRetryMs = 2_000;
 
     /// <summary>
-    /// Delay before an instance with proxy routes is stopped, so that proxies can redirect requests first. The delay starts when
-    /// the cluster is notified of the stop.
-    /// </summary>
-    private const int DrainDelayMs = 1_000;
-
-    /// <summary>
     /// Maximum number of steps for one instance in one reconciliation pass. More steps mean that two rules contradict each other.
     /// </summary>
     private const int MaxStepsPerPass = 8;
@@ -59,6 +53,7 @@ public sealed partial class AgentCore
         }
 
         UpdateServing();
+        UpdateRoutingIndex();
         if (_hasPartChanged)
         {
             // Run another pass immediately. A program handled earlier in this pass may be waiting for this change.
@@ -275,46 +270,6 @@ public sealed partial class AgentCore
         );
     }
 
-    private bool HasClients(ComponentSpec spec) => spec.Routes.Count > 0 || (_self.HasPrivateNetwork && spec.Ports.Count > 0);
-
-    private bool IsDraining(InstanceRuntime runtime, long run)
-    {
-        if (
-            _stopsAtMs is not null
-            || IsUnhealthy(runtime, run)
-            || runtime is not { Assignment: not null, Alive.Count: 1 }
-            || !HasClients(runtime.Assignment.Spec)
-            || HasStoppedWrites(runtime.Assignment)
-            || (HasSiblingStopped(runtime) && !(runtime.Assignment.Wanted && HasRoutes(runtime.Assignment)))
-        )
-        {
-            return false;
-        }
-
-        if (runtime.Draining?.Run != run)
-        {
-            if (runtime.Recorded is not { State: InstanceState.Healthy } && !IsRoutedTo(runtime))
-            {
-                return false;
-            }
-
-            _instances[runtime.Instance] = runtime = runtime with { Draining = (run, _nowMs) };
-        }
-
-        var until = runtime.Draining!.Value.SinceMs + DrainDelayMs;
-        Wake(until);
-        return _nowMs < until;
-    }
-
-    /// <summary>
-    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. There is then no need to drain
-    /// requests, because clients are already waiting for the instance to come back.
-    /// </summary>
-    private static bool HasStoppedWrites(Assignment assignment) =>
-        !assignment.Wanted
-        && (assignment.Parent ?? assignment).Spec.Hooks is var hooks
-        && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
-
     private void Stop(InstanceRuntime runtime, long run)
     {
         _instances[runtime.Instance] = StopChecks(runtime) with
@@ -492,9 +447,10 @@ public sealed partial class AgentCore
 
     private void Report()
     {
+        ScheduleRoutingReport();
         if (_nowMs >= _reporting.DueAtMs)
         {
-            _reporting = _reporting.Sent(_nowMs);
+            _reporting = _reporting.Sent(_nowMs) with { RoutingIndex = _routingIndex, AwaitsRouting = _awaitsRouting };
             _effects.Add(
                 new AgentEffect.Report(
                     _reporting.Message(_self, _measure, _assignments, _isListed, PartAggregator.Aggregate(_instances.Values)),

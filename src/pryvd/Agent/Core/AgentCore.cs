@@ -79,6 +79,7 @@ public sealed partial class AgentCore
         }
 
         NextWakeBootMs = long.MaxValue;
+        _awaitsRouting = false;
         ListRunsIfDue();
         if (_isListed)
         {
@@ -155,6 +156,12 @@ public sealed partial class AgentCore
                 break;
             case AgentEvent.Configured configured:
                 OnConfigured(configured);
+                break;
+            case AgentEvent.FilesRendered rendered:
+                _renderedIndex = rendered.Index;
+                break;
+            case AgentEvent.NetworkUpdated network:
+                _networkIndex = network.Index;
                 break;
             case AgentEvent.ReloadNotified notified:
                 OnReloadNotified(notified);

@@ -1,3 +1,4 @@
+using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
@@ -101,6 +102,16 @@ public abstract record AgentEvent
 
     /// <summary>Follows <see cref="AgentEffect.Configure"/>: the instance's configuration was loaded or has changed.</summary>
     public sealed record Configured(InstanceId Instance, Configuration Configuration) : AgentEvent;
+
+    /// <summary>
+    /// The files of all instances reflect the cluster state at this log index. The <see cref="Configured"/> events for that state
+    /// come first.
+    /// </summary>
+    public sealed record FilesRendered(LogIndex Index) : AgentEvent;
+
+    /// <summary>This node's private network reflects the cluster state at this log index.</summary>
+    /// <param name="Index">Null if the network is off or could not be set up.</param>
+    public sealed record NetworkUpdated(LogIndex? Index) : AgentEvent;
 
     /// <summary>The result of <see cref="AgentEffect.NotifyReload"/>.</summary>
     /// <param name="ContentHashes">Hashes of the files that the process was told to reload.</param>

@@ -49,6 +49,9 @@ public sealed record Configuration
     /// </summary>
     public ImmutableSortedDictionary<string, string> ContentHashes { get; init; } = NoHashes;
 
+    /// <summary>Whether a template reads the routes or the instances of a component, as the template of a proxy does.</summary>
+    public bool ListsInstances { get; init; }
+
     /// <summary>Null if the instance is not replicated.</summary>
     public RoleInfo? Role { get; init; }
 

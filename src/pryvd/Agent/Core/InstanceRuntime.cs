@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Pryv.Consensus;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
 
@@ -32,6 +33,12 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Id of the process that is currently being notified of changed files.</summary>
     public long? ReloadingRun { get; init; }
 
+    /// <summary>The log index from which the files were rendered when the latest notification began.</summary>
+    public LogIndex ReloadingIndex { get; init; }
+
+    /// <summary>The <see cref="ReloadingIndex"/> of the latest notification that has finished.</summary>
+    public LogIndex ReloadedIndex { get; init; }
+
     /// <summary>The reason why the current process could not be notified of changed files.</summary>
     public string ReloadError { get; init; } = "";
 
@@ -44,10 +51,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Id of a process that was already running when this daemon started.</summary>
     public long? AdoptedRun { get; init; }
 
-    /// <summary>
-    /// The process that is draining requests before it stops, and the start time of the drain on CLOCK_BOOTTIME.
-    /// </summary>
-    public (long Run, long SinceMs)? Draining { get; init; }
+    /// <summary>Set while a process is draining requests before it stops.</summary>
+    public Drain? Draining { get; init; }
 
     /// <summary>The connections that the draining process has yet to finish. Null until they have been read.</summary>
     public ImmutableHashSet<string>? OpenConnections { get; init; }

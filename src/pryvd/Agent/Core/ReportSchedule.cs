@@ -1,4 +1,5 @@
 using System.Text;
+using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Model.Components;
 
@@ -40,6 +41,12 @@ public sealed record ReportSchedule(
     /// <summary>A hash of the data folders that the leader believes this node has, from the leader's last reply.</summary>
     private long LeaderHomesHash { get; init; }
 
+    /// <summary>The log index that this node's routing reflected at the last report, or null if it had no routing.</summary>
+    public LogIndex? RoutingIndex { get; init; }
+
+    /// <summary>Whether the last report asked how far the routing of all nodes has been updated.</summary>
+    public bool AwaitsRouting { get; init; }
+
     /// <summary>
     /// Timeout for one report to the leader. A lease period starts when the report is sent, so a late reply would grant an almost
     /// expired lease. Sending a new report is better than waiting longer.
@@ -68,6 +75,9 @@ public sealed record ReportSchedule(
             NextAtMs = nowMs + IntervalMs,
             IsUrgent = false,
         };
+
+    /// <summary>Makes the next report due no later than the given time after the last one.</summary>
+    public ReportSchedule WithMaxGap(int gapMs) => this with { NextAtMs = Math.Min(NextAtMs, SentAtMs + gapMs) };
 
     /// <summary>Applies the leader's reply.</summary>
     /// <param name="intervalMs">Time until the next report, as specified by the leader.</param>
@@ -120,7 +130,13 @@ public sealed record ReportSchedule(
             Applied = orders.Applied.Value,
             Stopping = IsStopping,
             MachineEnds = IsMachineShuttingDown,
+            AwaitsRouting = AwaitsRouting,
         };
+        if (RoutingIndex is { } routingIndex)
+        {
+            report.RoutingIndex = routingIndex.Value;
+        }
+
         report.Tags.Add(measure.Tags.ToDictionary());
         report.HomesMark = measure.Homes.Hash;
         report.Homes.Add(

@@ -37,6 +37,9 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     /// </summary>
     public bool MayRetry { get; private set; }
 
+    /// <inheritdoc cref="Configuration.ListsInstances"/>
+    public bool ListsInstances => _routes is not null || _instances.Count > 0;
+
     public IEnumerable<VarName> Secrets =>
         _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
 
@@ -128,6 +131,7 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
             Warning = warning,
             WarningCode = warningCode,
             ContentHashes = ComputeHashes(contents),
+            ListsInstances = ListsInstances,
             Role = _role,
         };
     }

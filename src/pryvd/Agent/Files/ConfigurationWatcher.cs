@@ -70,8 +70,14 @@ internal sealed class ConfigurationWatcher(
         for (TemplateData? data = null; ; )
         {
             var startedAt = Stopwatch.GetTimestamp();
-            data = new TemplateData(store.Read().State, self(), data);
+            var view = store.Read();
+            data = new TemplateData(view.State, self(), data);
             await RoundAsync(data, stop);
+            if (_loaders.Values.Any(loader => loader.ListsInstances))
+            {
+                await notify(new AgentEvent.FilesRendered(view.Position.Index));
+            }
+
             var delay = Stopwatch.GetElapsedTime(startedAt) * IdleFactor;
             await Task.Delay(delay < MaxDelay ? delay : MaxDelay, stop);
             await WaitForChangeAsync(data, stop);

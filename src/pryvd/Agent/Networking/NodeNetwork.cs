@@ -71,6 +71,7 @@ internal sealed partial class NodeNetwork : IDisposable
 
     /// <summary>The Raft log index of the cluster state from which the firewall rules were last built.</summary>
     private long _protectedIndex;
+    private LogIndex? _announcedIndex;
     private long _verifiedAt;
     private long _lookedUpAt;
 
@@ -84,6 +85,11 @@ internal sealed partial class NodeNetwork : IDisposable
         _links = new LinkMonitor(_tunnel, Self, Clock);
         _containers = new ContainerNames(session, engine, WakeUp);
     }
+
+    /// <summary>
+    /// Raised when the network has followed the cluster state up to a new log index, and with null when it is no longer set up.
+    /// </summary>
+    public event Action<LogIndex?>? Updated;
 
     public IEnumerable<NodeWarning> Warnings
     {
@@ -331,6 +337,7 @@ internal sealed partial class NodeNetwork : IDisposable
         {
             await ApplyAsync(view, cancel);
             _error = "";
+            Announce(_plan is null ? null : view.Position.Index);
         }
         catch (Exception failure) when (failure is NetworkException or IOException or UnauthorizedAccessException)
         {
@@ -340,6 +347,7 @@ internal sealed partial class NodeNetwork : IDisposable
             }
 
             (_error, _plan) = (failure.Message, null);
+            Announce(null);
             await Task.Delay(VerifyInterval, Clock, cancel);
             return;
         }
@@ -349,6 +357,15 @@ internal sealed partial class NodeNetwork : IDisposable
         await Task.WhenAny(changed, woken);
         await waiting.CancelAsync();
         _plannedState = woken.IsCompletedSuccessfully ? null : _plannedState;
+    }
+
+    private void Announce(LogIndex? index)
+    {
+        if (index != _announcedIndex)
+        {
+            _announcedIndex = index;
+            Updated?.Invoke(index);
+        }
     }
 
     private async Task ApplyAsync(ReadView view, CancellationToken cancel)

@@ -15,7 +15,7 @@ public static class StandIns
     public const string Name = "stand-in";
 
     /// <summary>
-    /// Time allowed for the proxies on all nodes to reload after the cluster has recorded a new target for a route.
+    /// Minimum time allowed for the proxies on all nodes to reload after the cluster has recorded a new target for a route.
     /// </summary>
     public const int ProxyReloadMs = 3_000;
 
@@ -52,7 +52,9 @@ public static class StandIns
     /// and finishing open requests.
     /// </summary>
     public static int MaxHandoverMs(ComponentSpec spec) =>
-        OwnersIn(spec).Any() ? spec.EffectiveUpdatePolicy.HealthyForMs + ProxyReloadMs + MaxFinishMs : 0;
+        OwnersIn(spec).Any()
+            ? spec.EffectiveUpdatePolicy.HealthyForMs + RouteUpdates.TimeoutMs + RouteUpdates.SettleMs + MaxFinishMs
+            : 0;
 
     public static string NameOf(string part) => part.Length == 0 ? Name : $"{part}.{Name}";
 

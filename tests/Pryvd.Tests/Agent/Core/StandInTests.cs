@@ -1,3 +1,4 @@
+using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
@@ -67,6 +68,24 @@ public sealed class StandInTests
 
         Assert.Equal([1], _served);
         Assert.Equal(["web 1"], Running());
+        Assert.NotEqual(before, _world.Run(Web)!.Run);
+    }
+
+    [Fact]
+    public void The_old_process_outlives_the_reload_time_of_proxies_while_a_node_has_not_confirmed()
+    {
+        var alone = Project() with { Parts = [Part("web") with { UpdateOrder = UpdateOrder.StartFirst }] };
+        _world.Assign(Core0, (old, _) => old! with { Spec = alone });
+        Watch(3_000);
+        var before = _world.Run(Web)!.Run;
+        _world.RoutingLag = new RoutingLag { Node = "n2", Index = _world.Applied };
+        _world.Assign(Core0, (old, index) => old! with { Restart = index });
+        Watch(alone.EffectiveUpdatePolicy.HealthyForMs + (2 * StandIns.ProxyReloadMs));
+        Assert.Equal(StandIn, Target()!.Instance);
+        Assert.Equal(before, _world.Run(Web)!.Run);
+
+        _world.RoutingLag = null;
+        Watch(1_500);
         Assert.NotEqual(before, _world.Run(Web)!.Run);
     }
 

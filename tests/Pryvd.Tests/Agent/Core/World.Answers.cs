@@ -225,10 +225,11 @@ internal sealed partial class World
         );
         var reply = new AgentReportReply
         {
-            IntervalMs = 1_000,
+            IntervalMs = ReportIntervalMs,
             Epoch = Epoch.Value,
             Applied = Math.Max(Applied, LeaderApplied),
             HomesMark = LeaderAcceptsHomes && LeaderHomes.IsKnown ? LeaderHomes.Hash : 0,
+            Routing = report.AwaitsRouting ? RoutingLag : null,
         };
         reply.Leases.Add(
             report

@@ -59,6 +59,14 @@ internal sealed partial class World
 
     public bool HasLeader { get; set; } = true;
 
+    public int ReportIntervalMs { get; set; } = 1_000;
+
+    /// <summary>The node whose routing is most out of date, or null if no node has routing.</summary>
+    public RoutingLag? RoutingLag { get; set; }
+
+    /// <summary>If true, reload notifications do not complete.</summary>
+    public bool BlocksReloads { get; set; }
+
     /// <summary>The leader's list of this node's homes. A new leader starts with an empty list.</summary>
     public HomeList LeaderHomes { get; set; } = HomeList.Empty;
 
@@ -219,6 +227,7 @@ internal sealed partial class World
             !BlocksStarts
             || !_pendingEffects.Exists(start => start is AgentEffect.Start && InstanceOf(start) == InstanceOf(effect))
         );
+        open.RemoveAll(effect => BlocksReloads && effect is AgentEffect.NotifyReload);
         if (open.Count == 0)
         {
             return false;

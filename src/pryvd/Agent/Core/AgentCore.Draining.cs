@@ -1,0 +1,187 @@
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>
+/// Delays the stop of a process until no node sends it new requests. Each node reports the log index that its routing (its
+/// proxies and its private network) reflects, and the leader returns the lowest such index to a node that is waiting.
+/// </summary>
+public sealed partial class AgentCore
+{
+    /// <summary>Minimum duration of a drain. It covers clients that follow the routes through DNS or the API.</summary>
+    private const int MinDrainMs = 1_000;
+
+    /// <summary>Interval at which the leader is asked whether all nodes have updated their routing.</summary>
+    private const int RoutingPollIntervalMs = 100;
+
+    /// <summary>A change of this node's routing is reported within this time, even if the report interval is longer.</summary>
+    private const int RoutingReportIntervalMs = 1_000;
+
+    /// <summary>The log index of the cluster state from which the files of instances were last rendered.</summary>
+    private LogIndex _renderedIndex;
+
+    /// <summary>The log index that this node's private network reflects, or null if the network is not set up.</summary>
+    private LogIndex? _networkIndex;
+
+    /// <summary>The log index that this node's routing reflects, or null if the node has no routing.</summary>
+    private LogIndex? _routingIndex;
+
+    /// <summary>Whether a process on this node is waiting for the routing of all nodes.</summary>
+    private bool _awaitsRouting;
+
+    /// <summary>The leader's latest answer on the routing of all nodes. Null while no process is waiting.</summary>
+    private RoutingLag? _routingLag;
+
+    private bool HasClients(ComponentSpec spec) => spec.Routes.Count > 0 || (_self.HasPrivateNetwork && spec.Ports.Count > 0);
+
+    /// <summary>Whether a process must keep running because clients may still be sent to it.</summary>
+    private bool IsDraining(InstanceRuntime runtime, long run)
+    {
+        if (
+            _stopsAtMs is not null
+            || IsUnhealthy(runtime, run)
+            || runtime is not { Assignment: not null, Alive.Count: 1 }
+            || !HasClients(runtime.Assignment.Spec)
+            || HasStoppedWrites(runtime.Assignment)
+            || (HasSiblingStopped(runtime) && !(runtime.Assignment.Wanted && HasRoutes(runtime.Assignment)))
+        )
+        {
+            return false;
+        }
+
+        if (runtime.Draining?.Run != run)
+        {
+            if (runtime.Recorded is not { State: InstanceState.Healthy } && !IsRoutedTo(runtime))
+            {
+                return false;
+            }
+
+            _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs) };
+        }
+
+        return !HasRoutingSettled(RuntimeOf(runtime.Instance), MinDrainMs);
+    }
+
+    /// <summary>
+    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. There is then no need to drain
+    /// requests, because clients are already waiting for the instance to come back.
+    /// </summary>
+    private static bool HasStoppedWrites(Assignment assignment) =>
+        !assignment.Wanted
+        && (assignment.Parent ?? assignment).Spec.Hooks is var hooks
+        && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
+
+    /// <summary>
+    /// Whether all nodes have stopped sending new requests to a draining process, and the drain has lasted for the given time.
+    /// </summary>
+    private bool HasRoutingSettled(InstanceRuntime runtime, int minDurationMs)
+    {
+        var drain = AdvanceDrain(runtime, runtime.Draining!);
+        _instances[runtime.Instance] = runtime with { Draining = drain };
+        if (drain.SettledAtMs(minDurationMs) is not { } settledAtMs)
+        {
+            return false;
+        }
+
+        if (_nowMs < settledAtMs)
+        {
+            Wake(settledAtMs);
+            return false;
+        }
+
+        return true;
+    }
+
+    private Drain AdvanceDrain(InstanceRuntime runtime, Drain drain)
+    {
+        if (drain.ConfirmedAtMs is not null)
+        {
+            return drain;
+        }
+
+        var unroutedIndex = drain.UnroutedIndex ?? FindUnroutedIndex(runtime);
+        if (unroutedIndex is { } index && _routingLag is { } lag && lag.Index >= index.Value)
+        {
+            return drain with { ConfirmedAtMs = _nowMs };
+        }
+
+        var timeoutAtMs = drain.SinceMs + RouteUpdates.TimeoutMs;
+        if (_nowMs >= timeoutAtMs)
+        {
+            var cause =
+                unroutedIndex is not null && _routingLag is { Node.Length: > 0 }
+                    ? $"node {_routingLag.Node} has not updated its proxies or its private network"
+                    : "the leader has not confirmed that it was removed from the routes";
+            Log(
+                true,
+                $"{runtime.Instance}: stopping although {cause} within {RouteUpdates.TimeoutMs / 1_000} s. Some requests may fail."
+            );
+            return drain with { ConfirmedAtMs = _nowMs };
+        }
+
+        _awaitsRouting |= unroutedIndex is not null;
+        Wake(timeoutAtMs);
+        return drain with { UnroutedIndex = unroutedIndex };
+    }
+
+    /// <summary>
+    /// Returns a log index from which the cluster state sends no new requests to the process, or null if it still does.
+    /// </summary>
+    private LogIndex? FindUnroutedIndex(InstanceRuntime runtime)
+    {
+        var assignment = runtime.Assignment!;
+        if (IsRoutedTo(runtime) || (assignment.Wanted && runtime.Recorded is { State: InstanceState.Healthy }))
+        {
+            return null;
+        }
+
+        var statusIndex = RuntimeOf(assignment.Owner).Recorded?.Changed ?? LogIndex.Zero;
+        return statusIndex > assignment.Changed ? statusIndex : assignment.Changed;
+    }
+
+    /// <summary>Computes the log index that this node's routing reflects, after all due reloads have been started.</summary>
+    private void UpdateRoutingIndex()
+    {
+        var proxies = _instances.Values.Where(runtime =>
+            runtime is { Current: not null, LastConfiguration.ListsInstances: true }
+        );
+        _routingIndex = _networkIndex;
+        foreach (var proxy in proxies)
+        {
+            var loadedIndex = proxy.ReloadingRun is null ? _renderedIndex : proxy.ReloadedIndex;
+            if (_routingIndex is null || loadedIndex < _routingIndex)
+            {
+                _routingIndex = loadedIndex;
+            }
+        }
+    }
+
+    /// <summary>Brings the next report forward if a drain on this node or on another node may be waiting for it.</summary>
+    private void ScheduleRoutingReport()
+    {
+        if (_routingIndex != _reporting.RoutingIndex)
+        {
+            _reporting = _reporting.WithMaxGap(RoutingReportIntervalMs);
+        }
+
+        if (_awaitsRouting)
+        {
+            _reporting = _reporting.WithMaxGap(RoutingPollIntervalMs);
+        }
+        else
+        {
+            _routingLag = null;
+        }
+    }
+
+    /// <summary>If the reply names no slow node, the routing is as current as the leader's state.</summary>
+    private void OnRoutingAnswered(AgentReportReply reply)
+    {
+        if (_reporting.AwaitsRouting)
+        {
+            _routingLag = reply.Routing ?? new RoutingLag { Index = reply.Applied };
+        }
+    }
+}

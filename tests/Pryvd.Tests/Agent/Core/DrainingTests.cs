@@ -1,0 +1,170 @@
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Core;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Tests.Agent.Core;
+
+/// <summary>An instance with routes stops only when no node sends it requests, and a node reports when that is so.</summary>
+public sealed class DrainingTests
+{
+    private static readonly InstanceId Core0 = Make.Core0;
+    private static readonly ComponentSpec Routed = Make.Spec("core") with { Routes = [new RouteSpec("core.example", "http")] };
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_instance_stops_half_a_second_after_the_slowest_node_has_confirmed(bool restarts)
+    {
+        var world = Make.Running(Routed);
+        var run = world.Run(Core0)!.Run;
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+
+        RequestStop(world, restarts);
+        world.RunFor(5_000);
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+        world.RunFor(RouteUpdates.SettleMs - 1);
+        Assert.Equal(run, world.Run(Core0)!.Run);
+
+        world.RunFor(200);
+        Assert.NotEqual(run, world.Run(Core0)?.Run);
+    }
+
+    [Fact]
+    public void A_node_that_has_seen_the_restart_request_but_not_the_new_status_has_not_confirmed()
+    {
+        var world = Make.Running(Routed);
+        var run = world.Run(Core0)!.Run;
+
+        RequestStop(world, restarts: true);
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+        world.RunFor(5_000);
+
+        Assert.Equal(run, world.Run(Core0)!.Run);
+    }
+
+    [Fact]
+    public void An_instance_stops_after_the_timeout_and_the_log_names_the_slow_node()
+    {
+        var world = Make.Running(Routed);
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+
+        RequestStop(world, restarts: false);
+        world.RunFor(RouteUpdates.TimeoutMs);
+        Assert.NotNull(world.Run(Core0));
+
+        world.RunFor(RouteUpdates.SettleMs + 1);
+        Assert.Null(world.Run(Core0));
+        Assert.Single(world.Logged, line => line.Contains("node n2", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_restart_waits_during_an_election_because_the_cluster_still_routes_to_the_instance()
+    {
+        var world = Make.Running(Routed);
+        var run = world.Run(Core0)!.Run;
+        world.HasLeader = false;
+
+        RequestStop(world, restarts: true);
+        world.RunFor(4_000);
+        Assert.Equal(run, world.Run(Core0)!.Run);
+
+        world.HasLeader = true;
+        world.RunFor(1_500);
+        Assert.NotEqual(run, world.Run(Core0)?.Run);
+    }
+
+    [Fact]
+    public void A_node_asks_the_leader_often_only_while_an_instance_is_waiting()
+    {
+        var world = Make.Running(Routed);
+        RequestStop(world, restarts: true);
+        world.RunFor(5_000);
+
+        world.Reports.Clear();
+        world.RunFor(5_000);
+
+        Assert.Equal(5, world.Reports.Count);
+        Assert.All(world.Reports, report => Assert.False(report.AwaitsRouting || report.HasRoutingIndex));
+    }
+
+    [Fact]
+    public void A_node_confirms_an_index_only_when_its_proxy_has_reloaded_and_its_network_has_followed()
+    {
+        var world = RunningProxy();
+        Render(world, index: 200);
+        Assert.Equal(200, world.Reports[^1].RoutingIndex);
+
+        world.BlocksReloads = true;
+        Render(world, index: 201);
+        Assert.InRange(world.Reports[^1].RoutingIndex, 0, 200);
+
+        world.BlocksReloads = false;
+        world.RunFor(1_000);
+        Assert.Equal(201, world.Reports[^1].RoutingIndex);
+
+        world.Deliver(new AgentEvent.NetworkUpdated(new LogIndex(150)));
+        world.RunFor(1_000);
+        Assert.Equal(150, world.Reports[^1].RoutingIndex);
+    }
+
+    [Fact]
+    public void A_proxy_that_is_always_reloading_still_confirms_earlier_changes()
+    {
+        var world = RunningProxy();
+        for (var index = 200; index < 210; index++)
+        {
+            world.BlocksReloads = true;
+            Render(world, index);
+            world.BlocksReloads = false;
+            Assert.True(index == 200 || world.RunEffect(0));
+        }
+
+        Assert.InRange(world.Reports[^1].RoutingIndex, 206, 208);
+    }
+
+    [Fact]
+    public void A_change_of_the_routing_is_reported_within_a_second_even_if_reports_are_rare()
+    {
+        var world = RunningProxy();
+        world.ReportIntervalMs = 24_000;
+        world.RunFor(2_000);
+
+        Render(world, index: 200);
+
+        Assert.Equal(200, world.Reports[^1].RoutingIndex);
+    }
+
+    private static void RequestStop(World world, bool restarts) =>
+        world.Assign(Core0, (old, index) =>
+            old! with
+            {
+                Wanted = restarts,
+                Restart = restarts ? index : old.Restart,
+                Changed = new LogIndex(index),
+            }
+        );
+
+    private static World RunningProxy() =>
+        Make.Running(
+            Make.Spec("core") with
+            {
+                Files = [new FileSpec("targets", "", FileSpec.DefaultMode, null, FileChange.Signal, "SIGHUP", [])],
+            }
+        );
+
+    /// <summary>Simulates that the proxy's file changes at the given log index, and lets a second pass.</summary>
+    private static void Render(World world, long index)
+    {
+        world.ConfigurationOf = assignment => new Configuration
+        {
+            Generation = assignment.Generation,
+            SpecVersion = assignment.SpecVersion,
+            ListsInstances = true,
+            ContentHashes = Configuration.NoHashes.Add("targets", $"{index}"),
+        };
+        world.ConfigureAll();
+        world.Deliver(new AgentEvent.FilesRendered(new LogIndex(index)));
+        world.RunFor(1_000);
+    }
+}
