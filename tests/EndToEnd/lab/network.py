@@ -35,9 +35,10 @@ def scan(host):
 
 
 def capture(word):
-    every_protocol = socket.htons(3)
-    tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, every_protocol)
-    tap.bind(("host0", 0))
+    # A socket that is created with a protocol receives from all interfaces until it is bound, including the decrypted tunnel.
+    every_protocol = 3
+    tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+    tap.bind(("host0", every_protocol))
     print("ready", flush=True)
     matches = 0
     while tap in select.select([tap, sys.stdin], [], [])[0]:
