@@ -121,6 +121,19 @@ public sealed partial class AgentCore
             return drain with { ConfirmedAtMs = _nowMs };
         }
 
+        // The guard kills a process whose lease expires. Stop waiting while there is still time for a clean stop.
+        if (runtime.Assignment!.IsLeased && runtime.Lease is { } lease && lease.Stamp == StampOf(runtime.Assignment))
+        {
+            var halfExpiredAtMs = lease.EndBootMs - (lease.TtlMs / 2);
+            if (_nowMs >= halfExpiredAtMs)
+            {
+                Log(true, $"{runtime.Instance}: stopping early because its lease is not being renewed. Some requests may fail.");
+                return drain with { ConfirmedAtMs = _nowMs };
+            }
+
+            Wake(halfExpiredAtMs);
+        }
+
         _awaitsRouting |= unroutedIndex is not null;
         Wake(timeoutAtMs);
         return drain with { UnroutedIndex = unroutedIndex };

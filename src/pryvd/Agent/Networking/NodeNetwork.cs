@@ -71,7 +71,7 @@ internal sealed partial class NodeNetwork : IDisposable
 
     /// <summary>The Raft log index of the cluster state from which the firewall rules were last built.</summary>
     private long _protectedIndex;
-    private LogIndex? _announcedIndex;
+    private LogIndex? _reportedIndex;
     private long _verifiedAt;
     private long _lookedUpAt;
 
@@ -87,9 +87,10 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Raised when the network has followed the cluster state up to a new log index, and with null when it is no longer set up.
+    /// Receives the log index that the network reflects, or null when the network is no longer set up. If it returns false, it is
+    /// called again after the next update.
     /// </summary>
-    public event Action<LogIndex?>? Updated;
+    public Func<LogIndex?, bool> TryReportIndex { get; set; } = _ => false;
 
     public IEnumerable<NodeWarning> Warnings
     {
@@ -337,7 +338,7 @@ internal sealed partial class NodeNetwork : IDisposable
         {
             await ApplyAsync(view, cancel);
             _error = "";
-            Announce(_plan is null ? null : view.Position.Index);
+            ReportIndex(_plan is null ? null : view.Position.Index);
         }
         catch (Exception failure) when (failure is NetworkException or IOException or UnauthorizedAccessException)
         {
@@ -347,7 +348,7 @@ internal sealed partial class NodeNetwork : IDisposable
             }
 
             (_error, _plan) = (failure.Message, null);
-            Announce(null);
+            ReportIndex(null);
             await Task.Delay(VerifyInterval, Clock, cancel);
             return;
         }
@@ -359,12 +360,11 @@ internal sealed partial class NodeNetwork : IDisposable
         _plannedState = woken.IsCompletedSuccessfully ? null : _plannedState;
     }
 
-    private void Announce(LogIndex? index)
+    private void ReportIndex(LogIndex? index)
     {
-        if (index != _announcedIndex)
+        if (index != _reportedIndex && TryReportIndex(index))
         {
-            _announcedIndex = index;
-            Updated?.Invoke(index);
+            _reportedIndex = index;
         }
     }
 

@@ -72,7 +72,7 @@ internal sealed class AgentRunner(
         await using var effectRunner = new EffectRunner(context, PostAsync, _stop.Token);
         _effectRunner = effectRunner;
         context.Work.Changed += () => _inbox.Writer.TryWrite(new AgentEvent.WorkChanged());
-        context.Network.Updated += index => _inbox.Writer.TryWrite(new AgentEvent.NetworkUpdated(index));
+        context.Network.TryReportIndex = index => _inbox.Writer.TryWrite(new AgentEvent.NetworkUpdated(index));
         context.SuspendForRemovedUsers = instance => _inbox.Writer.TryWrite(new AgentEvent.RemovedUsersFound(instance));
         Task RunWithRestart(string work, Func<Task> run) =>
             context.Session.Faults.RunWithRestartAsync(work, run, context.Session.Ended, _stop.Token);

@@ -1,6 +1,7 @@
 using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
@@ -72,6 +73,21 @@ public sealed class DrainingTests
         world.HasLeader = true;
         world.RunFor(1_500);
         Assert.NotEqual(run, world.Run(Core0)?.Run);
+    }
+
+    [Fact]
+    public void A_leased_instance_that_is_cut_off_during_its_drain_is_stopped_before_its_lease_expires()
+    {
+        var world = Make.Running(Routed with { Home = HomePolicy.Anywhere });
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+        RequestStop(world, restarts: false);
+        world.RunFor(5_000);
+        Assert.NotNull(world.Run(Core0));
+
+        world.HasLeader = false;
+        world.RunFor(4_000);
+
+        Assert.Equal(RunEndCause.Stopped, world.Core.Instances.Single().LastEnd!.End!.Cause);
     }
 
     [Fact]
