@@ -21,7 +21,7 @@ export PRYVD_PROGRAM=$machines/new/publish/pryvd
 groups=$(python3 tests/schedule.py "tests/EndToEnd/bin/$configuration/net10.0/EndToEnd.dll" ${TEST_SECONDS:+"$TEST_SECONDS"}) || exit 1
 
 # The long upgrade tests need all earlier releases, and the short one only the previous release.
-release=0.4
+release=0.5
 if grep -qF '.UpgradeTests-Long ' <<<"$groups"; then release=; fi
 tests/releases.sh out/releases $release
 case $? in

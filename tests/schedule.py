@@ -45,7 +45,7 @@ class Group:
         return self.seconds * (2 if self.is_alone else 1)
 
 
-UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.4", 100)
+UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.5", 100)
 DATABASE_FAILOVER = "EndToEnd.Components.ReplicaTests"
 
 

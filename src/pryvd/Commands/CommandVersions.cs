@@ -13,7 +13,7 @@ public static class CommandVersions
     /// The highest command set version that this program supports. The node stops applying the log at a command that requires a
     /// higher version.
     /// </summary>
-    public const uint Known = Fifth;
+    public const uint Known = Sixth;
 
     /// <summary>
     /// The version that a new cluster starts with, so that nodes of the first release can join. It is raised when a command first
@@ -22,7 +22,7 @@ public static class CommandVersions
     public const uint First = 1;
 
     /// <summary>
-    /// Version 2 of the Raft command set, which adds the features introduced after release 0.1. Until 0.6: the checks for this
+    /// Version 2 of the Raft command set, which adds the features introduced after release 0.1. Until 0.7: the checks for this
     /// version are needed only for upgrades from older releases.
     /// </summary>
     public const uint Second = 2;
@@ -35,6 +35,9 @@ public static class CommandVersions
 
     /// <summary>Version 5 of the Raft command set, which adds the features introduced after release 0.4.</summary>
     public const uint Fifth = 5;
+
+    /// <summary>Version 6 of the Raft command set, which adds the features introduced after release 0.5.</summary>
+    public const uint Sixth = 6;
 
     /// <summary>
     /// Returns the lowest cluster version that can apply the command. This is the highest version that any of its fields, values,
@@ -69,7 +72,7 @@ public static class CommandVersions
         command.CommandCase is Case.PutComponent or Case.RemoveUsers
         || command.PutJob is { Users.Count: > 0 }
         || ChangesHistory(command)
-            ? Math.Max(Fifth, RequiredBy(command))
+            ? Math.Max(Sixth, RequiredBy(command))
             : RequiredBy(command);
 
     /// <summary>
@@ -122,7 +125,7 @@ public static class CommandVersions
     }
 
     /// <summary>
-    /// Returns the pryvd release that a node runs, for display. Until 0.6: releases 0.1 and 0.2 need special handling, because
+    /// Returns the pryvd release that a node runs, for display. Until 0.7: releases 0.1 and 0.2 need special handling, because
     /// both report themselves as 0.1.0.
     /// </summary>
     public static string ReleaseOf(Node node) => node.CommandVersion < Third ? ReleaseOf(node.CommandVersion) : node.Version;

@@ -11,7 +11,7 @@ namespace Pryvd.Commands;
 public static class DataRollbacks
 {
     /// <summary>
-    /// Whether the cluster state records the data snapshots that are taken before updates. Until 0.6: false if some nodes run
+    /// Whether the cluster state records the data snapshots that are taken before updates. Until 0.7: false if some nodes run
     /// release 0.4, which copies the data while the instance runs and does not record the copy.
     /// </summary>
     public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Fifth;

@@ -16,7 +16,7 @@ public sealed class ClusterAuthority : IDisposable
     private const int SerialBytes = 16;
     private const int MaxClusterNameLength = 50;
 
-    // How far a certificate's start date is moved into the past. Until 0.6: nodes running 0.1 reject a certificate that is not
+    // How far a certificate's start date is moved into the past. Until 0.7: nodes running 0.1 reject a certificate that is not
     // valid yet, and their clocks may be behind.
     private static readonly TimeSpan Backdating = TimeSpan.FromDays(15);
 

@@ -106,7 +106,7 @@ internal sealed class NodeInfoReporter(
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
         if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
         {
-            // Until 0.6: while the cluster version is below 5, send the node's warnings as tags. Sending them as a list would
+            // Until 0.7: while the cluster version is below 5, send the node's warnings as tags. Sending them as a list would
             // raise the version, and pryvd could then no longer be downgraded.
             (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
         }

@@ -325,7 +325,7 @@ internal static class RollingUpdate
             return DataGates.StopDelay(builder.Input, item.Component, assignment);
         }
 
-        // Until 0.6: the code below is needed only for clusters in which some nodes still run version 0.4.
+        // Until 0.7: the code below is needed only for clusters in which some nodes still run version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
             const string copying = "the instance's data is being copied so that the update can be rolled back";

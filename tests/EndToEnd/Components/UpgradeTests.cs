@@ -17,7 +17,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 {
     private static readonly TimeSpan MaxWriteGap = TimeSpan.FromSeconds(5);
 
-    private const string Release = "0.4";
+    private const string Release = "0.5";
 
     /// <summary>The oldest release that runs beside this one. A cluster of an older release is upgraded to it first.</summary>
     private const string Oldest = "0.3";

@@ -81,6 +81,8 @@ public sealed class FieldVersionTests
     [InlineData("""{"name":"a","checks":[{"kind":"https"}],"stop":{"signal":"SIGRTMIN+3"}}""", 4)]
     [InlineData("""{"name":"a","update":{"rollback_data":true},"container":{"dns_search":["a"]}}""", 4)]
     [InlineData("""{"name":"a","container":{"a_new_one":["a"]}}""", 9)]
+    [InlineData("""{"name":"a","nodes":3,"owner":"b","update_order":"start_first","networks":["c"]}""", 5)]
+    [InlineData("""{"name":"a","ports":[{"name":"b","exposure":"private"}],"clone":{"of":"c"}}""", 5)]
     [InlineData("no json", 1)]
     public void A_spec_needs_the_version_of_its_newest_key_or_choice(string json, uint version) =>
         Assert.Equal(version, SpecVersions.RequiredVersion(json, newest: 9));

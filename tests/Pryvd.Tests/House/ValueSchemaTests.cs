@@ -19,7 +19,7 @@ public sealed class ValueSchemaTests
         Assert.Empty(found);
     }
 
-    /// <summary>"Until 0.6:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
+    /// <summary>"Until 0.7:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
     [Fact]
     public void Compatibility_code_is_removed_in_the_version_that_it_names()
     {

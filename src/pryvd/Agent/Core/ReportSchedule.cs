@@ -205,7 +205,7 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>
-    /// Until 0.6: adds the reason to the status text as a fixed phrase, because nodes of version 0.4 search the text for it.
+    /// Until 0.7: adds the reason to the status text as a fixed phrase, because nodes of version 0.4 search the text for it.
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {

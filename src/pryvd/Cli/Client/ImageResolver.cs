@@ -129,7 +129,7 @@ internal sealed class ImageResolver(Call call)
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // Until 0.6: a node running 0.4 does not implement this call and cannot receive images.
+            // Until 0.7: a node running 0.4 does not implement this call and cannot receive images.
             return null;
         }
     }

@@ -249,7 +249,7 @@ internal static class BackupRestore
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // A daemon of release 0.3 cannot record downloads in the audit log, so continue without a record. Until 0.6: this
+            // A daemon of release 0.3 cannot record downloads in the audit log, so continue without a record. Until 0.7: this
             // case is needed only for such daemons.
         }
     }

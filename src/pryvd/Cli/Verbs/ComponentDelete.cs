@@ -83,7 +83,7 @@ internal static class ComponentDelete
             );
             if (isPurge && reply.Notes.Count == 0)
             {
-                // Until 0.6: nodes running release 0.3 ignore the request to delete the component's data. Tell the user that the
+                // Until 0.7: nodes running release 0.3 ignore the request to delete the component's data. Tell the user that the
                 // data was not deleted.
                 throw CliException.Failed(
                     $"The data of {Visible.Sanitize(component)} stays on its nodes, because this node runs pryvd 0.3, "

@@ -54,7 +54,7 @@ internal static class ComponentRollback
             var previous = new FormerVersion { Component = component, Version = version };
             previous.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
 
-            // Until 0.6: if any node runs a release older than 0.5, the CLI itself starts the jobs that restore the data.
+            // Until 0.7: if any node runs a release older than 0.5, the CLI itself starts the jobs that restore the data.
             var restorable =
                 call.Value(data) && !previous.WithData
                     ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes))

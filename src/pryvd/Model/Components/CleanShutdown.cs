@@ -31,7 +31,7 @@ public static class CleanShutdown
         && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
 
     /// <summary>
-    /// Until 0.6: nodes of release 0.4 do not support the final standby sync at shutdown, so their instances fail over without
+    /// Until 0.7: nodes of release 0.4 do not support the final standby sync at shutdown, so their instances fail over without
     /// it.
     /// </summary>
     private static bool SupportsFinalSync(ClusterState state, NodeId? id) =>

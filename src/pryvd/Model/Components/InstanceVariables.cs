@@ -24,7 +24,7 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// The environment variable with the IP address on which the instance should listen. Until 0.6: component files cannot
+    /// The environment variable with the IP address on which the instance should listen. Until 0.7: component files cannot
     /// reference it, because nodes of version 0.1 do not know it.
     /// </summary>
     public const string Bind = Prefix + "BIND";

@@ -63,7 +63,7 @@ public static partial class SpecRules
         );
 
     /// <summary>Returns all validation errors, in the order of the component file's keys.</summary>
-    /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. Until 0.6: nodes of version 0.1
+    /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. Until 0.7: nodes of version 0.1
     /// reject such references.</param>
     public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) =>
         spec.Parts.Count > 0

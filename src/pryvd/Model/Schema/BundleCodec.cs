@@ -15,7 +15,8 @@ internal static class BundleCodec
             b => b.Source,
             (b, source) => b with { Source = source },
             "the folder or file to send, relative to the component file",
-            Field<BundleSpec>.Required
+            Field<BundleSpec>.Required,
+            since: 5
         )
         .Add(
             "mount",
@@ -23,14 +24,16 @@ internal static class BundleCodec
             b => b.Mount,
             (b, mount) => b with { Mount = mount },
             "the path in the container",
-            Field<BundleSpec>.Required
+            Field<BundleSpec>.Required,
+            since: 5
         )
         .Add(
             "sha256",
             Codecs.Text("64 hexadecimal digits"),
             b => b.Sha256,
             (b, sha256) => b with { Sha256 = sha256 },
-            "hash of content that the cluster already stores, as written by `pryvd component export`"
+            "hash of content that the cluster already stores, as written by `pryvd component export`",
+            since: 5
         )
-        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size });
+        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size }, since: 5);
 }

@@ -8,26 +8,37 @@ internal static class CloneCodec
     private static readonly FieldCodec<int> Port = Codecs.Number(1, SpecLimits.MaxPort);
 
     public static readonly RecordCodec<CloneSpec> Clone = new RecordCodec<CloneSpec>(new CloneSpec(""))
-        .Add("of", Codecs.Word, s => s.Of, (s, name) => s with { Of = name }, "the original component", Field<CloneSpec>.Required)
+        .Add(
+            "of",
+            Codecs.Word,
+            s => s.Of,
+            (s, name) => s with { Of = name },
+            "the original component",
+            Field<CloneSpec>.Required,
+            since: 5
+        )
         .Add(
             "isolated",
             Codecs.Flag,
             s => s.IsIsolated,
             (s, isIsolated) => s with { IsIsolated = isIsolated },
-            "whether the clone is prevented from opening connections and from writing outside its own folders"
+            "whether the clone is prevented from opening connections and from writing outside its own folders",
+            since: 5
         )
         .Add(
             "primary",
             Codecs.Flag,
             s => s.IsPrimary,
             (s, isPrimary) => s with { IsPrimary = isPrimary },
-            "whether the clone gets the environment variables of a primary replica; set if the original has replicas"
+            "whether the clone gets the environment variables of a primary replica; set if the original has replicas",
+            since: 5
         )
         .Add(
             "ports",
             new MapCodec<int>(Port, new MapSchema(Port.Schema, "a map of port names to numbers")),
             s => s.Ports,
             (s, ports) => s with { Ports = ports },
-            "the ports on which an isolated clone listens inside its private network"
+            "the ports on which an isolated clone listens inside its private network",
+            since: 5
         );
 }

@@ -153,7 +153,14 @@ internal static class Codecs
     /// <param name="second">Keywords added in 0.2.</param>
     /// <param name="third">Keywords added in 0.3.</param>
     /// <param name="fourth">Keywords added in 0.4.</param>
-    public static FieldCodec<T> Choice<T>(string first = "", string second = "", string third = "", string fourth = "")
+    /// <param name="fifth">Keywords added in 0.5.</param>
+    public static FieldCodec<T> Choice<T>(
+        string first = "",
+        string second = "",
+        string third = "",
+        string fourth = "",
+        string fifth = ""
+    )
         where T : struct, Enum =>
         new ScalarCodec<T>(
             new KeywordSchema(ComponentEnumNames.All<T>()),
@@ -163,7 +170,7 @@ internal static class Codecs
             (row, name, value) => row.Text(name, ComponentEnumNames.WordOf(value))
         )
         {
-            Known = new ValuesByRelease(first, second, third, fourth),
+            Known = new ValuesByRelease(first, second, third, fourth, fifth),
         };
 
     private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) =>

@@ -71,9 +71,17 @@ internal sealed class ScalarCodec<T>(
 /// <param name="second">The allowed values that pryvd 0.2 added.</param>
 /// <param name="third">The allowed values that pryvd 0.3 added.</param>
 /// <param name="fourth">The allowed values that pryvd 0.4 added.</param>
-internal sealed class ValuesByRelease(string first, string second = "", string third = "", string fourth = "")
+/// <param name="fifth">The allowed values that pryvd 0.5 added.</param>
+internal sealed class ValuesByRelease(string first, string second = "", string third = "", string fourth = "", string fifth = "")
 {
-    private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' '), fourth.Split(' ')];
+    private readonly string[][] _releases =
+    [
+        first.Split(' '),
+        second.Split(' '),
+        third.Split(' '),
+        fourth.Split(' '),
+        fifth.Split(' '),
+    ];
 
     public uint RequiredVersion(string value, uint newest) =>
         Array.FindIndex(_releases, values => values.Contains(value, StringComparer.Ordinal)) is >= 0 and var release

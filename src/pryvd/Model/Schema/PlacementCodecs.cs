@@ -131,9 +131,16 @@ internal static class PlacementCodecs
                 "internal",
                 Codecs.NumberOrNone(1, SpecLimits.MaxPort),
                 p => p.Internal,
-                (p, number) => p with { Internal = number }
+                (p, number) => p with { Internal = number },
+                since: 5
             )
-            .AddStored("exposure", Codecs.Choice<PortExposure>(), p => p.Exposure, (p, value) => p with { Exposure = value }),
+            .AddStored(
+                "exposure",
+                Codecs.Choice<PortExposure>(fifth: "default public private"),
+                p => p.Exposure,
+                (p, value) => p with { Exposure = value },
+                since: 5
+            ),
         new MapSchema(Port, "a map of port names to auto or a number"),
         ReadPort,
         port => (port.Name, WritePort(port))
@@ -154,7 +161,7 @@ internal static class PlacementCodecs
             // Flag routes whose host is a pattern, so that they are not sent to older nodes. Those would treat the pattern as a
             // literal host name.
             .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3)
-            .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }),
+            .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }, since: 5),
         new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
         route => (route.Host + route.Path, WriteRoute(route))

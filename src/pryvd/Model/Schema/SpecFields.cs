@@ -23,7 +23,7 @@ internal static class SpecFields
         "read_only_data shares tty stdin_open domainname dns_search dns_opt cpuset cpu_shares memswap_limit "
         + "mem_swappiness oom_score_adj device_cgroup_rules runtime cgroup_parent cgroup userns_mode uts storage_opt";
 
-    /// <summary>Until 0.6: the maximum number of environment variables that nodes of version 0.3 accept.</summary>
+    /// <summary>Until 0.7: the maximum number of environment variables that nodes of version 0.3 accept.</summary>
     private const int LegacyMaxVariables = 256;
 
     private static readonly string[] ContentKeys = ["artifact", "image"];
@@ -251,7 +251,8 @@ internal static class SpecFields
                 s => s.Bundles,
                 (s, bundles) => s with { Bundles = bundles },
                 "with `image`: local folders and files that are sent to the nodes and mounted in the container, [see "
-                    + "below](#bundles)"
+                    + "below](#bundles)",
+                since: 5
             )
             .Add(
                 "ports",
@@ -635,7 +636,8 @@ internal static class SpecFields
                 (s, names) => s with { Networks = names },
                 "names of shared networks. Containers of components that list the same network find each other by "
                     + "their short names, [see network.md](network.md#names)",
-                isHotReloadable: true
+                isHotReloadable: true,
+                since: 5
             )
             .Add(
                 "address",
@@ -661,14 +663,15 @@ internal static class SpecFields
             )
             .Add(
                 "update_order",
-                Codecs.Choice<UpdateOrder>(),
+                Codecs.Choice<UpdateOrder>(fifth: "default stop_first start_first"),
                 s => s.UpdateOrder,
                 (s, order) => s with { UpdateOrder = order },
                 "with `start_first`, the new version starts while the old one still runs, and gets the requests when "
                     + "it is healthy, [see daily.md](daily.md#updates-without-a-gap). With `stop_first`, the old process "
                     + "stops first",
                 "`stop_first`",
-                isHotReloadable: true
+                isHotReloadable: true,
+                since: 5
             )
             .Add(
                 "clone",
@@ -677,7 +680,8 @@ internal static class SpecFields
                 (s, clone) => s with { Cloned = clone },
                 "set by `pryvd component clone`; the file of a clone must keep it, [see clones.md](clones.md)",
                 "not a clone",
-                scope: KeyScope.Component
+                scope: KeyScope.Component,
+                since: 5
             )
             .Add(
                 "nodes",
@@ -686,9 +690,17 @@ internal static class SpecFields
                 (s, nodes) => s with { Nodes = nodes },
                 "for a container without `data`: the number of nodes that run it, [see deploying.md](deploying.md#from-one-machine-to-three)",
                 isHotReloadable: true,
-                scope: KeyScope.Part
+                scope: KeyScope.Part,
+                since: 5
             )
-            .AddStored("owner", Codecs.Word, s => s.Owner, (s, owner) => s with { Owner = owner }, isHotReloadable: true);
+            .AddStored(
+                "owner",
+                Codecs.Word,
+                s => s.Owner,
+                (s, owner) => s with { Owner = owner },
+                isHotReloadable: true,
+                since: 5
+            );
     }
 
     /// <summary>

@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// Wraps the codec of a field that allows more values now than in pryvd 0.3. Until 0.6: the additional values require version 4
+/// Wraps the codec of a field that allows more values now than in pryvd 0.3. Until 0.7: the additional values require version 4
 /// of the Raft command set.
 /// </summary>
 /// <param name="codec">The codec to wrap.</param>

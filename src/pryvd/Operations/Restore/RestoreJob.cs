@@ -401,7 +401,7 @@ public static class RestoreJob
             yield return HookNames.CheckRestore;
         }
 
-        // Until 0.6: nodes running version 0.4 do not run the 'thaw' hook automatically after a restore, so request it
+        // Until 0.7: nodes running version 0.4 do not run the 'thaw' hook automatically after a restore, so request it
         // explicitly.
         if (
             spec.Hooks.ContainsKey(HookNames.Thaw)

@@ -93,7 +93,7 @@ public static class StandbySchedule
         && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
 
     /// <summary>
-    /// Whether a new snapshot taken before an update replaces the one from an earlier update. Until 0.6: the standby node decides
+    /// Whether a new snapshot taken before an update replaces the one from an earlier update. Until 0.7: the standby node decides
     /// this itself if the cluster has older nodes, because the cluster state then does not record the decision.
     /// </summary>
     public static bool ReplacesPreUpdateCopy(ClusterState state, Assignment assignment) =>

@@ -7,7 +7,7 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Until 0.6: syncs a standby copy from a node that runs pryvd 0.4 and cannot send snapshots. Rsync copies the data while the
+/// Until 0.7: syncs a standby copy from a node that runs pryvd 0.4 and cannot send snapshots. Rsync copies the data while the
 /// instance runs, and again during a short pause. Changes are detected by ctime.
 /// </summary>
 /// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>

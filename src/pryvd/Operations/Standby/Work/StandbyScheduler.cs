@@ -56,7 +56,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
             foreach (var assignment in standbys)
             {
-                // Until 0.6: remember when this node was chosen to store the standby copy, so that a copy from before that time
+                // Until 0.7: remember when this node was chosen to store the standby copy, so that a copy from before that time
                 // is recognized as stale. Clusters at version 5 or later use the copy's StandbyTerm instead.
                 if (
                     previous?.Contains(assignment.Instance) == false
