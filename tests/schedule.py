@@ -72,16 +72,22 @@ def changed_files():
     return times
 
 
+def find_folders(name: str) -> list[str]:
+    """Returns the project of that name, and the folders of that name in each project."""
+    sources = ROOT / "src/pryvd"
+    found = [path for path in (sources / name, *sources.glob(f"*/{name}")) if path.is_dir()]
+    if not found:
+        sys.exit(f"tests/EndToEnd/schedule.txt names {name}, but no project in src/pryvd has that folder.")
+    return [os.path.relpath(path, ROOT) + "/" for path in found]
+
+
 def read_table():
     table = {}
     for line in (ROOT / "tests/EndToEnd/schedule.txt").read_text().splitlines():
         if not line or line.startswith("#"):
             continue
         name, seconds, *names = line.split()
-        folders = tuple(os.path.normpath(f"src/pryvd/{folder}") + "/" for folder in names if folder != ALONE)
-        for folder in folders:
-            if not (ROOT / folder).is_dir():
-                sys.exit(f"tests/EndToEnd/schedule.txt names {folder} for {name}, but that folder does not exist.")
+        folders = tuple(path for folder in names if folder != ALONE for path in find_folders(folder))
         table[name] = (int(seconds), folders, ALONE in names)
     return table
 

@@ -156,7 +156,7 @@ public sealed class ContextTests : IAsyncLifetime
         var there = Path.Combine(Directory.CreateDirectory(_home.In("there")).FullName, "pryvd");
         await File.WriteAllTextAsync(
             there,
-            $"#!/bin/sh\nexec {Environment.ProcessPath} {typeof(Daemon).Assembly.Location} \"$@\"\n"
+            $"#!/bin/sh\nexec {Environment.ProcessPath} {AppContext.BaseDirectory}pryvd.dll \"$@\"\n"
         );
         File.SetUnixFileMode(there, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var tools = await SshAsync(

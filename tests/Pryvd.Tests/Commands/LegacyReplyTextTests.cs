@@ -41,7 +41,7 @@ public sealed partial class LegacyReplyTextTests
             ((string[])["Commands", "Model"])
                 .SelectMany(folder =>
                     Directory.EnumerateFiles(
-                        Path.Combine(Repository.Root, "src/pryvd", folder),
+                        Path.Combine(Repository.Root, "src/pryvd/Core", folder),
                         "*.cs",
                         SearchOption.AllDirectories
                     )

@@ -15,8 +15,12 @@ public sealed class BannedCallsTests
             .Where(line => line.StartsWith("M:System.IO.", StringComparison.Ordinal))
             .Select(line => line.Split(';')[0])
             .ToHashSet();
-        using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
-        var called = assembly.MainModule.GetMemberReferences().OfType<MethodReference>().Select(NameOf).ToHashSet();
+        using var program = new CompiledProgram();
+        var called = program
+            .Modules.SelectMany(module => module.GetMemberReferences())
+            .OfType<MethodReference>()
+            .Select(NameOf)
+            .ToHashSet();
 
         Assert.Contains("M:System.IO.Directory.Delete(System.String)", called);
         Assert.NotEmpty(banned);

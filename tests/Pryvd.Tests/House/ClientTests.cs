@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Mono.Cecil;
 using Pryvd.Cli;
 using Pryvd.Tests.Cli;
@@ -9,30 +8,25 @@ namespace Pryvd.Tests.House;
 /// The client must run on macOS and Windows. The platform analyzer enforces that in the folders that it checks. This test shows
 /// that no call path leads from those folders through another folder to Linux-only code.
 /// </summary>
-public sealed partial class ClientTests
+public sealed class ClientTests
 {
-    /// <summary>Namespaces of the folders in which the platform analyzer is disabled.</summary>
-    private static readonly HashSet<string> Unanalyzed =
+    /// <summary>The projects and namespaces in which .editorconfig disables the platform analyzer.</summary>
+    private static readonly string[] Unanalyzed =
     [
-        .. File.ReadAllLines(Path.Combine(Repository.Root, ".editorconfig"))
-            .Zip(File.ReadLines(Path.Combine(Repository.Root, ".editorconfig")).Skip(1))
-            .Where(pair => pair.Second.StartsWith("dotnet_diagnostic.CA1416", StringComparison.Ordinal))
-            .SelectMany(pair => Folders().Match(pair.First).Groups[1].Value.Split(','))
-            .Select(folder => $"Pryvd.{folder.Replace('/', '.')}"),
+        "Pryvd.Daemon",
+        "Pryvd.Guard",
+        "Pryvd.Guard.Native",
+        "Pryvd.Agent.Data",
+        "Pryvd.Snapshots",
+        "Pryvd.Backup.Snapshots",
     ];
 
     [Fact]
     public void Commands_reach_Linux_only_code_only_through_platform_checks()
     {
-        using var resolver = new DefaultAssemblyResolver();
-        resolver.AddSearchDirectory(AppContext.BaseDirectory);
-        resolver.AddSearchDirectory(Path.GetDirectoryName(typeof(object).Assembly.Location));
-        using var assembly = AssemblyDefinition.ReadAssembly(
-            typeof(Daemon).Assembly.Location,
-            new ReaderParameters { AssemblyResolver = resolver }
-        );
-        var commands = assembly
-            .MainModule.GetTypes()
+        using var program = new CompiledProgram();
+        var commands = program
+            .Modules.SelectMany(module => module.GetTypes())
             .Where(type =>
                 Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) && !HasPlatformAttribute(type)
             );
@@ -57,7 +51,6 @@ public sealed partial class ClientTests
             }
         }
 
-        Assert.Contains("Pryvd.Guard", Unanalyzed);
         Assert.Contains(callers.Keys, method => method.DeclaringType.Name == "Restic");
         Assert.Empty(violations.Distinct());
     }
@@ -81,8 +74,7 @@ public sealed partial class ClientTests
         + $"{Outer(method.DeclaringType).Name}.{method.Name}";
 
     private static bool IsUnanalyzed(MethodDefinition method) =>
-        Outer(method.DeclaringType).Namespace is var own
-        && Unanalyzed.Any(folder => own == folder || own.StartsWith($"{folder}.", StringComparison.Ordinal));
+        Unanalyzed.Contains(method.Module.Assembly.Name.Name) || Unanalyzed.Contains(Outer(method.DeclaringType).Namespace);
 
     /// <summary>
     /// Returns the methods that a method can reach: those it calls, the virtual methods of objects that it creates, and its async
@@ -117,7 +109,7 @@ public sealed partial class ClientTests
     private static bool IsOwn(MethodReference method) => IsOwn(method.DeclaringType);
 
     private static bool IsOwn(TypeReference type) =>
-        type.GetElementType().Scope.Name is "pryvd.dll" or "Pryv.Consensus" or "Pryv.Consensus.dll";
+        type.GetElementType().Scope.Name.StartsWith("Pryv", StringComparison.OrdinalIgnoreCase);
 
     private static bool HasPlatformAttribute(MethodDefinition method) =>
         HasPlatformAttribute((ICustomAttributeProvider)method) || HasPlatformAttribute(method.DeclaringType);
@@ -131,7 +123,4 @@ public sealed partial class ClientTests
         );
 
     private static TypeDefinition Outer(TypeDefinition type) => type.DeclaringType is { } outer ? Outer(outer) : type;
-
-    [GeneratedRegex(@"\{(.+)\}")]
-    private static partial Regex Folders();
 }

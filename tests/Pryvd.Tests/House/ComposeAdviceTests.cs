@@ -11,7 +11,7 @@ public sealed partial class ComposeAdviceTests
     [Fact]
     public void Every_source_that_advises_a_destructive_command_is_in_the_list()
     {
-        var list = File.ReadAllText(Path.Combine(Repository.Root, "src/pryvd/Api/DESIGN.md"));
+        var list = File.ReadAllText(Path.Combine(Repository.Root, "src/pryvd/Daemon/Api/DESIGN.md"));
         var advising = Repository
             .Sources("src/pryvd")
             .Where(file =>

@@ -21,9 +21,9 @@ public sealed class DataFolderCallsTests
     [Fact]
     public void Only_the_copy_store_renames_and_deletes_data_folders()
     {
-        using var program = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
+        using var program = new CompiledProgram();
         var callers = program
-            .MainModule.Types.Where(type => DataNamespaces.Any(name => type.Namespace.StartsWith(name, StringComparison.Ordinal)))
+            .Types.Where(type => DataNamespaces.Any(name => type.Namespace.StartsWith(name, StringComparison.Ordinal)))
             .Where(type => Calls(type).Intersect(BannedCalls).Any())
             .Select(type => type.Name)
             .ToList();

@@ -20,8 +20,8 @@ public sealed partial class FloorsTests
     [Fact]
     public void A_folder_uses_only_folders_in_lower_layers()
     {
-        using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
-        var uses = assembly.MainModule.Types.SelectMany(Uses).ToHashSet();
+        using var program = new CompiledProgram();
+        var uses = program.Types.SelectMany(Uses).ToHashSet();
 
         Assert.Subset(Floors.Keys.ToHashSet(), uses.Select(use => use.From).ToHashSet());
         Assert.Empty(

@@ -10,37 +10,37 @@ public static class DataMutants
     [
         new(
             "an instance starts from an old disk",
-            "pryvd/Model/Copies/CopyPolicy.Lineage.cs",
+            "pryvd/Core/Model/Copies/CopyPolicy.Lineage.cs",
             "generation >= assignment.HomeFrom",
             "true"
         ),
         new(
             "decommission does not warn about the last standby",
-            "pryvd/Model/Copies/CopyPolicy.LastCopies.cs",
+            "pryvd/Core/Model/Copies/CopyPolicy.LastCopies.cs",
             "IsHomeUnavailable(state, assignment) && !hasOtherStandby",
             "false"
         ),
         new(
             "replacing the data does not start a new lineage",
-            "pryvd/Commands/DecideCommand.Giving.cs",
+            "pryvd/Core/Commands/DecideCommand.Giving.cs",
             "Lineage = transaction.Index.Value",
             "Lineage = old.History.Lineage"
         ),
         new(
             "the copy before an update is made while the old version still runs",
-            "pryvd/Operations/Standby/StandbySchedule.cs",
+            "pryvd/Core/Operations/Standby/StandbySchedule.cs",
             "status.SpecVersion == assignment.RunVersion",
             "status.SpecVersion == assignment.RunVersion || !assignment.Wanted"
         ),
         new(
             "a rollback does not wait for the data",
-            "pryvd/Commands/DataRollbackTransactions.cs",
+            "pryvd/Core/Commands/DataRollbackTransactions.cs",
             "ReturnTo = target.Version",
             "ReturnTo = 0"
         ),
         new(
             "no job gives way to a failover",
-            "pryvd/Operations/Engine/JobPreemption.cs",
+            "pryvd/Core/Operations/Engine/JobPreemption.cs",
             "isPendingFailover ? null : job",
             "null"
         ),

@@ -7,67 +7,67 @@ public static class LeaseMutants
     [
         new(
             "the leader's margin for drift is ignored",
-            "pryvd/Health/HealthTiming.cs",
+            "pryvd/Core/Health/HealthTiming.cs",
             "ttl * ((1 + Drift) / (1 - Drift))",
             "ttl"
         ),
         new(
             "a lease is granted without a quorum",
-            "pryvd/Leader/LeaderLoop.Reports.cs",
+            "pryvd/Core/Leader/LeaderLoop.Reports.cs",
             "if (!confirmed.Leads)",
             "if (reports.Count < 0)"
         ),
         new(
             "a lease is granted while a decision may take the instance away",
-            "pryvd/Leader/LeaderLoop.Reports.cs",
+            "pryvd/Core/Leader/LeaderLoop.Reports.cs",
             " && !_undecided.Contains(claim.Instance)",
             ""
         ),
         new(
             "a lease is granted to whoever claims it",
-            "pryvd/Leader/LeaderLoop.Reports.cs",
+            "pryvd/Core/Leader/LeaderLoop.Reports.cs",
             "assignment.Node == node && assignment.Generation == claim.Generation &&",
             ""
         ),
         new(
             "the book of leases is not looked at",
-            "pryvd/Health/LeaseTable.cs",
+            "pryvd/Core/Health/LeaseTable.cs",
             " && (Find(instance) is not { } lease || freshAsOf >= lease.Until)",
             ""
         ),
         new(
             "a new leader does not wait for leases of the former one",
-            "pryvd/Health/LeaseTable.cs",
+            "pryvd/Core/Health/LeaseTable.cs",
             "freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) && ",
             ""
         ),
         new(
             "a lowered dead timeout shortens the wait",
-            "pryvd/Health/HealthTiming.cs",
+            "pryvd/Core/Health/HealthTiming.cs",
             "previous > dead ? previous : dead",
             "dead"
         ),
         new(
             "the guard is not told when the lease ends",
-            "pryvd/Agent/Core/AgentCore.Roles.cs",
+            "pryvd/Core/Agent/Core/AgentCore.Roles.cs",
             "return runtime.Lease!.EndBootMs;",
             "return null;"
         ),
         new(
             "a node is called dead when it is suspect",
-            "pryvd/Health/FailureDetector.cs",
+            "pryvd/Core/Health/FailureDetector.cs",
             "NodeState.Unreachable when silence >= timing.Dead",
             "NodeState.Unreachable when silence >= timing.Suspect"
         ),
         new(
             "what the driver was asked for is not told",
-            "pryvd/Agent/Core/InstanceRuntime.cs",
+            "pryvd/Core/Agent/Core/InstanceRuntime.cs",
             "Math.Max(Math.Max(RequestedLeaseEndMs, PreviousLease?.EndBootMs ?? 0), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max())",
             "PreviousLease?.EndBootMs ?? 0"
         ),
         new(
             "a grace is over at once",
-            "pryvd/Leader/LeaderLoop.Nodes.cs",
+            "pryvd/Core/Leader/LeaderLoop.Nodes.cs",
             "_freshAsOf >= since + HealthTiming.WaitFor(Timing.MaxLease + grace)",
             "_freshAsOf >= since"
         ),

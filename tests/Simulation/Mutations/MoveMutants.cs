@@ -7,31 +7,31 @@ public static class MoveMutants
     [
         new(
             "the last copy is made while the instance still runs",
-            "pryvd/Operations/Move/MoveJob.cs",
+            "pryvd/Core/Operations/Move/MoveJob.cs",
             "job is { Step: \"switch\", State: JobState.Running }",
             "false"
         ),
         new(
             "nobody knows which copy is the newer one",
-            "pryvd/Commands/DecideCommand.Giving.cs",
+            "pryvd/Core/Commands/DecideCommand.Giving.cs",
             "            HomeJob = job,\n",
             ""
         ),
         new(
             "the last copy of a user's data is made while the user writes",
-            "pryvd/Operations/Users/UserMoveJob.cs",
+            "pryvd/Core/Operations/Users/UserMoveJob.cs",
             "IsFinalPass: job is { Step: \"switch\", State: JobState.Running }",
             "IsFinalPass: false"
         ),
         new(
             "the source keeps the home that it gave away",
-            "pryvd/Model/Copies/CopyPolicy.Retention.cs",
+            "pryvd/Core/Model/Copies/CopyPolicy.Retention.cs",
             "node != self && last > homeJob",
             "node != self && last < homeJob"
         ),
         new(
             "an older copy is taken for the home",
-            "pryvd/Model/Copies/CopyPolicy.Lineage.cs",
+            "pryvd/Core/Model/Copies/CopyPolicy.Lineage.cs",
             "job >= assignment.HomeJob",
             "job >= 0"
         ),

@@ -47,13 +47,17 @@ public sealed class MutatedCopy : IDisposable
         File.WriteAllText(path, mutant.Pattern.Replace(original, _ => mutant.Planted));
 
         // Only the mutated library is rebuilt. The existing simulator binary loads it.
-        var project = mutant.File.Split('/')[0];
+        var (folder, project) = mutant.File.Split('/') switch
+        {
+            ["pryvd", var name, ..] => ($"pryvd/{name}", $"Pryvd.{name}"),
+            var names => (names[0], names[0]),
+        };
         var (library, backup) = (Path.Combine(_root, Tests, project + ".dll"), Path.Combine(_root, project + ".whole"));
         File.Move(library, backup);
         try
         {
-            Build($"src/{project} --no-restore --no-dependencies");
-            File.Copy(Path.Combine(_root, "src", project, "bin/Release/net10.0", project + ".dll"), library);
+            Build($"src/{folder} --no-restore --no-dependencies");
+            File.Copy(Path.Combine(_root, "src", folder, "bin/Release/net10.0", project + ".dll"), library);
             return Dotnet($"test {Tests}/Simulation.dll --nologo --filter FullyQualifiedName~{test}", seeds).Output;
         }
         finally

@@ -7,19 +7,19 @@ public static class ReplicaMutants
     [
         new(
             "a primary gets a lease while another copy takes its place",
-            "pryvd/Leader/LeaderLoop.cs",
+            "pryvd/Core/Leader/LeaderLoop.cs",
             "decisions.Where(decision => decision.Action == DecisionAction.Promote).Select(decision => decision.Primary?.Instance).OfType<InstanceId>()",
             "Array.Empty<InstanceId>()"
         ),
         new(
             "the former primary keeps its role",
-            "pryvd/Commands/DecideCommand.Giving.cs",
+            "pryvd/Core/Commands/DecideCommand.Giving.cs",
             "if (primary is not null)",
             "if (component.Deleting)"
         ),
         new(
             "the guard is not told when the lease of a new primary ends",
-            "pryvd/Agent/Core/AgentCore.Roles.cs",
+            "pryvd/Core/Agent/Core/AgentCore.Roles.cs",
             "runtime.Assignment!, roleKey, end)",
             "runtime.Assignment!, roleKey, end + UnlimitedLeaseMs)"
         ),

@@ -6,7 +6,7 @@ const path = require('node:path');
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 
-const protos = path.join(__dirname, '..', '..', '..', '..', 'src', 'pryvd', 'Protos');
+const protos = path.join(__dirname, '..', '..', '..', '..', 'src', 'pryvd', 'Protocol', 'Protos');
 const options = { keepCase: true, defaults: true, enums: String, oneofs: true, includeDirs: [protos] };
 const { Vars } = grpc.loadPackageDefinition(loader.loadSync('pryv/v1/var.proto', options)).pryv.v1;
 

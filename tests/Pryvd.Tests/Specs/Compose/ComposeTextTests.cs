@@ -2,6 +2,7 @@ using FsCheck;
 using FsCheck.Fluent;
 using Pryvd.Model.Components;
 using Pryvd.Model.Schema;
+using Pryvd.Specs;
 using Pryvd.Specs.Compose;
 using Pryvd.Specs.Yaml;
 

@@ -1,0 +1,367 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Schema;
+using Pryvd.Specs.Crontabs;
+using Pryvd.Specs.Yaml;
+
+namespace Pryvd.Specs;
+
+/// <summary>Parses component files into specs, or reports all of their errors.</summary>
+public static class SpecFiles
+{
+    public const int MaxFiles = 64;
+
+    private const int MaxFaults = 100;
+
+    /// <summary>Internal file name under which a container image is stored. Users see only the image name.</summary>
+    private const string ImageFile = "image.tar";
+
+    /// <summary>
+    /// Parses all files. Each YAML document is one component, and each component may appear only once. If there is any error, no
+    /// specs are returned.
+    /// </summary>
+    public static (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IReadOnlyList<SpecFile> files)
+    {
+        if (files.Count is 0 or > MaxFiles)
+        {
+            return (
+                [],
+                [new SpecFault("", 1, 1, $"{files.Count} files were given; the number must be between 1 and {MaxFiles}")]
+            );
+        }
+
+        var specs = new List<ComponentSpec>();
+        var faults = new List<SpecFault>();
+        foreach (var file in files)
+        {
+            Read(file, specs, faults);
+        }
+
+        if (specs.Count == 0 && faults.Count == 0)
+        {
+            faults.Add(new SpecFault(files[0].Name, 1, 1, "no component found; start the file with 'component: NAME'"));
+        }
+
+        return faults.Count == 0 ? (specs, []) : ([], [.. faults.Take(MaxFaults)]);
+    }
+
+    /// <summary>
+    /// Lists the artifacts and images that a file references, as far as it can be parsed.
+    /// <see cref="Read(IReadOnlyList{SpecFile})"/> reports the errors.
+    /// </summary>
+    public static IReadOnlyList<ContentReference> Contents(string yaml) =>
+        [
+            .. YamlTreeReader
+                .Read("", yaml)
+                .Documents.OfType<YamlMap>()
+                .Select(document => new SpecBuilder(document, NoTemplates))
+                .SelectMany(builder => builder.Parts().Prepend(builder))
+                .SelectMany(ContentsOf)
+                .Distinct(),
+        ];
+
+    private static IEnumerable<ContentReference> ContentsOf(SpecBuilder builder)
+    {
+        if (builder.Artifact() is var (path, format))
+        {
+            var isImage = format == ArtifactFormat.Image;
+            yield return new ContentReference(path, isImage, !isImage || SpecBuilder.IsImageFile(path), builder.Sha256);
+        }
+
+        foreach (var source in builder.BundleSources())
+        {
+            yield return new ContentReference(ContentReference.BundlePrefix + source, IsImage: false, IsFile: true);
+        }
+    }
+
+    /// <summary>Lists the external templates that a file references, as far as it can be parsed.</summary>
+    public static IReadOnlyList<string> TemplatePaths(string yaml) =>
+        [
+            .. YamlTreeReader
+                .Read("", yaml)
+                .Documents.OfType<YamlMap>()
+                .SelectMany(document => new SpecBuilder(document, NoTemplates).Templates())
+                .Select(template => template.Path)
+                .Distinct(StringComparer.Ordinal),
+        ];
+
+    private static readonly Dictionary<string, string> NoTemplates = [];
+
+    private static void Read(SpecFile file, List<ComponentSpec> specs, List<SpecFault> faults)
+    {
+        string? other = null;
+        if (UnitSyntax.IsUnit(file.Yaml))
+        {
+            other = "a systemd unit";
+        }
+        else if (CrontabParser.IsCrontab(file.Yaml))
+        {
+            other = "a crontab";
+        }
+
+        if (other is not null)
+        {
+            faults.Add(
+                new SpecFault(
+                    file.Name,
+                    1,
+                    1,
+                    $"this is {other}; 'pryvd component import {file.Name}' converts it to component files"
+                )
+            );
+            return;
+        }
+
+        var (documents, syntaxFault) = YamlTreeReader.Read(file.Name, file.Yaml);
+        if (syntaxFault is not null)
+        {
+            faults.Add(syntaxFault);
+        }
+
+        foreach (var document in documents)
+        {
+            if (Read(file, document, faults) is not { } spec)
+            {
+                continue;
+            }
+
+            if (specs.Any(other => other.Name == spec.Name))
+            {
+                faults.Add(
+                    Fault(
+                        file,
+                        new PositionIndex(document).Find("component"),
+                        $"component '{spec.Name}' is defined twice; give each component a unique name"
+                    )
+                );
+            }
+
+            specs.Add(spec);
+        }
+    }
+
+    private static ComponentSpec? Read(SpecFile file, YamlNode document, List<SpecFault> faults)
+    {
+        if (document is YamlMap other && other.Find("component") is null && other.Find("services") is YamlMap services)
+        {
+            faults.Add(
+                Fault(
+                    file,
+                    services.At,
+                    $"this is a compose file; 'pryvd component import {file.Name}' converts it to component files"
+                )
+            );
+            return null;
+        }
+
+        var schemaFaults = SpecFields.Document.Validate("the document", document).ToList();
+        if (schemaFaults.Count > 0)
+        {
+            faults.AddRange(schemaFaults.Select(fault => Fault(file, fault.At, fault.Message)));
+            return null;
+        }
+
+        var builder = new SpecBuilder((YamlMap)document, file.Templates);
+        var positions = new PositionIndex(document);
+        if (FindMisplacedKey((YamlMap)document) is { } key)
+        {
+            faults.Add(
+                Fault(file, key.At, $"'{key.Value}' applies to a single program; move it into the part that it belongs to")
+            );
+            return null;
+        }
+
+        var parts = builder.Parts().Select(part => Build(file, part, positions, $"parts.{part.Part}.", faults)).ToList();
+        var spec = Build(file, builder, positions, "", faults, parts);
+        List<SpecError> errors =
+        [
+            .. FindDuplicateHooks(parts),
+            .. builder.Templates().Where(template => !file.Templates.ContainsKey(template.Path)).Select(MissingTemplateError),
+            .. SpecRules.Validate(spec),
+            .. ValidateSchedule(spec),
+            .. ValidateTemplates(spec),
+        ];
+        faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message) with { Key = error.Path }));
+        return errors.Count == 0 ? spec : null;
+    }
+
+    private static ComponentSpec Build(
+        SpecFile file,
+        SpecBuilder builder,
+        PositionIndex positions,
+        string path,
+        List<SpecFault> faults,
+        params IReadOnlyList<ComponentSpec> parts
+    )
+    {
+        if (!TryArtifact(file, builder, out var artifact, out var image, out var stopSignal, out var missing))
+        {
+            faults.Add(
+                Fault(file, positions.Find(path + (artifact!.Format == ArtifactFormat.Image ? "image" : "artifact")), missing)
+            );
+        }
+
+        var spec = builder.Build(artifact, image, stopSignal, parts);
+        var bundles = new List<BundleSpec>();
+        foreach (var bundle in spec.Bundles)
+        {
+            var info = FindBundle(file, bundle);
+            if (info is null)
+            {
+                var error =
+                    bundle.Sha256.Length == 0
+                        ? $"'{Clip.To(bundle.Source, 128)}' was not provided; put it next to the component file"
+                        : $"the cluster does not have '{Clip.To(bundle.Source, 128)}' with this sha256; remove 'sha256' "
+                            + "to use the files next to the component file";
+                faults.Add(Fault(file, positions.Find($"{path}bundles[{bundles.Count}]"), error));
+            }
+
+            // Store only the last path segment, so that the spec does not depend on the component file's location.
+            var name = bundle.Source.TrimEnd('/').Split('/')[^1];
+            bundles.Add(new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0));
+        }
+
+        return spec with
+        {
+            Bundles = bundles,
+        };
+    }
+
+    private static ArtifactInfo? FindBundle(SpecFile file, BundleSpec bundle)
+    {
+        if (file.ClusterArtifacts.TryGetValue(bundle.Sha256, out var stored))
+        {
+            return stored;
+        }
+
+        var local = file.Artifacts.GetValueOrDefault(ContentReference.BundlePrefix + bundle.Source);
+        return bundle.Sha256.Length == 0 || bundle.Sha256 == local?.Sha256 ? local : null;
+    }
+
+    /// <summary>
+    /// Returns the first top-level key that belongs under an entry of 'parts' instead. Returns null if there is none, or the
+    /// document has no 'parts'.
+    /// </summary>
+    private static YamlText? FindMisplacedKey(YamlMap document) =>
+        document.Find("parts") is null
+            ? null
+            : document
+                .Entries.Select(entry => entry.Key)
+                .FirstOrDefault(key => SpecFields.ProcessKeys.Contains(key.Value) || key.Value == "traffic");
+
+    private static IEnumerable<SpecError> FindDuplicateHooks(IReadOnlyList<ComponentSpec> parts) =>
+        parts
+            .SelectMany(part => part.Hooks.Keys.Select(hook => (part.Name, Hook: hook)))
+            .GroupBy(item => item.Hook, StringComparer.Ordinal)
+            .Where(hook => hook.Count() > 1)
+            .Select(hook => new SpecError(
+                $"parts.{hook.Last().Name}.hooks.{hook.Key}",
+                $"{string.Join(" and ", hook.Select(item => item.Name))} both define this hook; a component can define each hook only once"
+            ));
+
+    private static SpecError MissingTemplateError((string Path, string At) template) =>
+        new(template.At, $"the template '{Clip.To(template.Path, 128)}' was not provided; put it next to the component file");
+
+    private static IEnumerable<SpecError> ValidateSchedule(ComponentSpec spec) =>
+        spec.Schedule is { } schedule && CronSchedule.Validate(schedule) is { } error ? [new SpecError("schedule", error)] : [];
+
+    private static IEnumerable<SpecError> ValidateTemplates(ComponentSpec spec) =>
+        spec
+            .Files.Select(
+                (file, position) =>
+                    new SpecError($"files[{position}].template", file.IsText ? "" : Template.FindError(file.Template))
+            )
+            .Concat(
+                spec.Parts.SelectMany(part =>
+                    ValidateTemplates(part).Select(error => error with { Path = $"parts.{part.Name}.{error.Path}" })
+                )
+            )
+            .Where(error => error.Message.Length > 0);
+
+    private static bool TryArtifact(
+        SpecFile file,
+        SpecBuilder builder,
+        out ArtifactRef? artifact,
+        out string? image,
+        out string stopSignal,
+        out string missing
+    )
+    {
+        (artifact, image) = (null, null);
+        (stopSignal, missing) = ("", "");
+        if (builder.Artifact() is not var (path, format))
+        {
+            return true;
+        }
+
+        // If the artifact is missing, report that once and continue with a placeholder, so that the other rules are still
+        // checked.
+        var pinned = builder.Sha256;
+        var isProvided =
+            file.ClusterArtifacts.TryGetValue(pinned, out var info)
+            || (file.Artifacts.TryGetValue(path, out info) && (pinned.Length == 0 || pinned == info.Sha256));
+        var isImage = format == ArtifactFormat.Image;
+        image = isImage ? info?.ImageId ?? $"sha256:{new string('0', 64)}" : null;
+        artifact = new ArtifactRef(
+            info?.Sha256 ?? new string('0', 64),
+            info?.Size ?? 0,
+            format,
+            isImage ? ImageFile : path[(path.LastIndexOf('/') + 1)..]
+        );
+        stopSignal = info?.StopSignal ?? "";
+        missing =
+            pinned.Length == 0
+                ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
+                : $"the cluster does not have '{Clip.To(path, 128)}' with this sha256; remove 'sha256' to use "
+                    + $"{(isImage ? "the current image" : "the file next to the component file")}";
+        return isProvided;
+    }
+
+    private static SpecFault Fault(SpecFile file, SourcePosition at, string message) =>
+        new(file.Name, at.Line, at.Column, message);
+}
+
+/// <summary>A component file as the client sent it.</summary>
+/// <param name="Name">The file name, used in messages.</param>
+/// <param name="Artifacts">Information about each artifact that the file references, by path.</param>
+public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<string, ArtifactInfo> Artifacts)
+{
+    /// <summary>The text of each template, by path.</summary>
+    public IReadOnlyDictionary<string, string> Templates { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The artifacts that the cluster's components already use, by SHA-256 hash.</summary>
+    public IReadOnlyDictionary<string, ArtifactInfo> ClusterArtifacts { get; init; } = new Dictionary<string, ArtifactInfo>();
+}
+
+/// <summary>Describes the content of an artifact.</summary>
+/// <param name="Sha256">64 lowercase hexadecimal digits.</param>
+/// <param name="Size">Size in bytes.</param>
+/// <param name="ImageId">For an image, its id in container engines.</param>
+/// <param name="StopSignal">For an image, the signal that stops its program; empty for the default.</param>
+public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "", string StopSignal = "");
+
+/// <summary>An artifact or image that a component file references.</summary>
+/// <param name="IsFile">
+/// True if the name is a path relative to the component file; false if it names an image in a container engine.
+/// </param>
+/// <param name="Sha256">The pinned content hash; empty to use the current content.</param>
+public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "")
+{
+    /// <summary>
+    /// A name prefix that marks an uploaded folder, to distinguish it from an artifact or image with the same path.
+    /// </summary>
+    public const string BundlePrefix = "bundle:";
+
+    /// <summary>The path of the folder to upload to the cluster, or null if this reference is not such a folder.</summary>
+    public string? BundlePath => Name.StartsWith(BundlePrefix, StringComparison.Ordinal) ? Name[BundlePrefix.Length..] : null;
+}
+
+/// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
+public sealed record SpecFault(string File, int Line, int Column, string Message)
+{
+    /// <summary>The path of the rejected key, such as <c>parts.web.command[2]</c>; empty if the error has no key.</summary>
+    public string Key { get; init; } = "";
+
+    public override string ToString() =>
+        string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}: {Message}");
+}
