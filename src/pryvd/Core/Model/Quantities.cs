@@ -98,7 +98,13 @@ internal static class Quantities
         }
 
         var factor = Array.Find(units, known => known.Unit == text[digits..]).Factor;
-        value = long.Parse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture) * factor;
-        return factor > 0;
+        var count = long.Parse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture);
+        if (factor == 0 || count > long.MaxValue / factor)
+        {
+            return false;
+        }
+
+        value = count * factor;
+        return true;
     }
 }

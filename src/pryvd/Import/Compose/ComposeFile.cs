@@ -148,7 +148,7 @@ public static class ComposeFile
 
         foreach (var (name, volume) in (document.Take("volumes") as YamlMap)?.Entries ?? [])
         {
-            if (volume is YamlMap map && map.Find("external") is not null)
+            if (volume is YamlMap map && (map.Find("external") is YamlMap || document.Wrap(map).IsTrue("external")))
             {
                 document.AddNote(
                     name.At,

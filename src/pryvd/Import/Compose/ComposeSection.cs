@@ -77,7 +77,14 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     /// <summary>Returns a path relative to the main compose file, or null if the key is missing or empty.</summary>
     public string? Path(string key) => Text(key) is { } path ? interpolator.PathOf(path, Peek(key)!.At) : null;
 
-    public bool IsTrue(string key) => Text(key)?.ToLowerInvariant() is "true" or "yes" or "on" or "y";
+    /// <summary>Returns null if the key is missing. Text that is not a Boolean is skipped and reported to the user.</summary>
+    public bool? Flag(string key) =>
+        ComposeUnits.Flag(Amount(key, text => ComposeUnits.Flag(text) is null ? null : text, "true or false"));
+
+    public bool IsTrue(string key) => Flag(key) == true;
+
+    /// <summary>Returns the text of a numeric key in decimal notation, or null if the key is missing or empty.</summary>
+    public string? Number(string key) => Take(key) is { } value && Fill(Scalar(value)) is { Length: > 0 } text ? text : null;
 
     /// <summary>Normalizes an unquoted number or Boolean the way compose does.</summary>
     public static YamlNode Scalar(YamlNode value) =>

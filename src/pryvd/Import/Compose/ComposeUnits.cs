@@ -125,6 +125,15 @@ internal static partial class ComposeUnits
                 : text
         ).PadLeft(4, '0');
 
+    /// <summary>Reads a Boolean as compose does, which includes the words of YAML 1.1. Returns null for other text.</summary>
+    public static bool? Flag(string? text) =>
+        text?.ToLowerInvariant() switch
+        {
+            "true" or "yes" or "on" or "y" => true,
+            "false" or "no" or "off" or "n" => false,
+            _ => null,
+        };
+
     /// <summary>Normalizes a signal name: 15, TERM and sigterm all become SIGTERM.</summary>
     public static string Signal(string text)
     {

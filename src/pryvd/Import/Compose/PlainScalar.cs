@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.RegularExpressions;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
@@ -20,7 +21,7 @@ internal static partial class PlainScalar
     public static string Normalize(string text)
     {
         var plain = text.Replace("_", "", StringComparison.Ordinal);
-        if (text is "True" or "TRUE" or "False" or "FALSE")
+        if (BooleanSchema.Read(text) is not null)
         {
             return text.ToLowerInvariant();
         }

@@ -46,9 +46,7 @@ internal sealed partial record ProjectInfo(
     ) =>
         new(
             ((document.Peek("networks") as YamlMap)?.Entries ?? [])
-                .Where(network =>
-                    network.Value is YamlMap map && map.Find("internal") is { } closed && IsTrue(document.Fill(closed))
-                )
+                .Where(network => network.Value is YamlMap map && document.Wrap(map).IsTrue("internal"))
                 .Select(network => network.Key.Value)
                 .ToHashSet(StringComparer.Ordinal),
             services
@@ -61,7 +59,7 @@ internal sealed partial record ProjectInfo(
                     match => match.Groups["kind"].Value.ToLowerInvariant(),
                     StringComparer.Ordinal
                 ),
-            !NotExposedByDefault().IsMatch(yaml)
+            ExposedByDefault().Matches(yaml).All(match => !TraefikRoutes.IsFalse(match.Groups[1].Value))
         )
         {
             Volumes = new NamedVolumes(document.Child("volumes"), interpolator),
@@ -105,8 +103,6 @@ internal sealed partial record ProjectInfo(
         return "had only internal networks ('internal: true')";
     }
 
-    private static bool IsTrue(string text) => text.Equals("true", StringComparison.OrdinalIgnoreCase);
-
     [GeneratedRegex(
         @"\.http\.middlewares\.(?<name>[^.=]+)\.(?<kind>[A-Za-z]+)",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
@@ -116,8 +112,8 @@ internal sealed partial record ProjectInfo(
     [GeneratedRegex("proxy|traefik|caddy", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Proxy();
 
-    // Matches Traefik's exposedByDefault=false setting, written as a command-line option, an environment variable or a
+    // Matches Traefik's exposedByDefault setting, written as a command-line option, an environment variable or a
     // configuration line.
-    [GeneratedRegex(@"exposedbydefault\W{1,4}false", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex NotExposedByDefault();
+    [GeneratedRegex(@"exposedbydefault\W{1,4}(\w+)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    private static partial Regex ExposedByDefault();
 }

@@ -67,7 +67,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         var profiles = service.Keys.Strings("profiles");
         var count = _deploy.Text("mode") is "global" or "global-job"
             ? SpecFields.EachNode
-            : _deploy.Text("replicas") ?? service.Keys.Text("scale");
+            : _deploy.Number("replicas") ?? service.Keys.Number("scale");
         if (project.IsolationOf(service.Keys) is { Length: > 0 } isolation)
         {
             _component.Add(

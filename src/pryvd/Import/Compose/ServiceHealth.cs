@@ -50,7 +50,7 @@ internal static class ServiceHealth
         component.Add("command", command);
         component.Add("every", Time(health, "interval", MinMs, SpecLimits.WeekMs) ?? DefaultDuration);
         component.Add("timeout", Time(health, "timeout", MinMs, SpecLimits.DayMs) ?? DefaultDuration);
-        component.Add("failures", health.Text("retries") is { } retries and not "0" ? retries : null);
+        component.Add("failures", health.Number("retries") is { } retries and not "0" ? retries : null);
         component.Add("startup", Time(health, "start_period", 0, SpecLimits.WeekMs));
         health.NoteUnusedKeys("healthcheck.");
     }

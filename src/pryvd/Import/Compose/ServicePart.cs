@@ -196,7 +196,7 @@ internal sealed class ServicePart(
 
     private void Replicas()
     {
-        var replicas = _deploy.Text("replicas") ?? service.Keys.Text("scale") ?? "1";
+        var replicas = _deploy.Number("replicas") ?? service.Keys.Number("scale") ?? "1";
         if (
             int.TryParse(replicas, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             && count is > 0 and <= SpecLimits.PartCount

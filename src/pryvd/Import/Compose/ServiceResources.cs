@@ -19,7 +19,7 @@ internal static partial class ServiceResources
             "limits",
             Cpu(limits, "cpus") ?? Cpu(keys, "cpus") ?? Quota(keys),
             Memory(limits, "memory") ?? Memory(keys, "mem_limit"),
-            Tasks(limits.Text("pids") ?? keys.Text("pids_limit"))
+            Tasks(limits.Number("pids") ?? keys.Number("pids_limit"))
         );
         limits.NoteUnusedKeys("deploy.resources.limits.");
         reserved.NoteUnusedKeys("deploy.resources.reservations.");
@@ -52,7 +52,7 @@ internal static partial class ServiceResources
     }
 
     private static decimal Number(ComposeSection keys, string key) =>
-        decimal.TryParse(keys.Text(key), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        decimal.TryParse(keys.Number(key), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     private static string? Memory(ComposeSection from, string key) => from.Amount(key, ComposeUnits.Size, "a size");
 

@@ -20,7 +20,11 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
         return policy switch
         {
             "" => new ServiceRestart(!others.IsServer(service), others.IsServer(service) ? null : 0, IsExplicit: false),
-            "no" or "none" or "false" => new ServiceRestart(IsOnce: true, 0, IsExplicit: true),
+            _ when policy == "none" || ComposeUnits.Flag(policy) == false => new ServiceRestart(
+                IsOnce: true,
+                0,
+                IsExplicit: true
+            ),
             "on-failure" => new ServiceRestart(IsOnce: true, retries, IsExplicit: true),
             _ => new ServiceRestart(others.IsAwaited(service), null, IsExplicit: true),
         };
@@ -33,7 +37,7 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
     {
         var deploy = service.Child("deploy").Child("restart_policy");
         var fields = deploy.Exists
-            ? [deploy.Text("condition") ?? "any", deploy.Text("max_attempts") ?? ""]
+            ? [deploy.Text("condition") ?? "any", deploy.Number("max_attempts") ?? ""]
             : (service.Text("restart") ?? "").Split(':', 2);
         service.Take("restart");
         return (

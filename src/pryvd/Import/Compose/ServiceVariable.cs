@@ -140,7 +140,7 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
         {
             if (environment.File(path) is not { } text)
             {
-                if (definition?.Text("required") != "false")
+                if (definition?.Flag("required") != false)
                 {
                     service.AddNote(
                         at,

@@ -21,13 +21,12 @@ internal static partial class TraefikRoutes
         "retry",
     ];
 
+    /// <summary>Whether a setting of Traefik is off. Traefik also accepts 0 and f.</summary>
+    public static bool IsFalse(string text) => text is "0" or "f" or "F" || ComposeUnits.Flag(text) == false;
+
     public static IReadOnlyList<HostRoute> Read(ComposeSection service, IReadOnlyList<string> labels, ProjectInfo project)
     {
-        var enabled = labels
-            .Select(label => Enabled().Match(label))
-            .LastOrDefault(match => match.Success)
-            ?.Groups[1]
-            .Value.ToLowerInvariant();
+        var enabled = labels.Select(label => Enabled().Match(label)).LastOrDefault(match => match.Success)?.Groups[1].Value;
         var backends = new TraefikServices(labels);
         var all = labels
             .Select(label => Router().Match(label))
@@ -50,7 +49,7 @@ internal static partial class TraefikRoutes
                 )
             )
             .ToList();
-        var isEnabled = enabled != "false" && (enabled is not null || project.IsExposedByDefault);
+        var isEnabled = enabled is null ? project.IsExposedByDefault : !IsFalse(enabled);
         if (isEnabled)
         {
             NoteUnsupportedRules(service, labels, all.Select(router => router.Rule));

@@ -13,7 +13,7 @@ internal static class Codecs
 
     public static readonly FieldCodec<bool> Flag = new ScalarCodec<bool>(
         new BooleanSchema(),
-        BooleanSchema.IsTrue,
+        text => BooleanSchema.Read(text) == true,
         flag => flag ? "true" : "false",
         (row, name) => row.Flag(name),
         (row, name, flag) => row.Flag(name, flag)
@@ -32,7 +32,7 @@ internal static class Codecs
             text switch
             {
                 "data" => Components.RollbackScope.Data,
-                _ when BooleanSchema.IsTrue(text) => Components.RollbackScope.Version,
+                _ when BooleanSchema.Read(text) == true => Components.RollbackScope.Version,
                 _ => Components.RollbackScope.Nothing,
             },
         scope =>
@@ -132,7 +132,7 @@ internal static class Codecs
     public static FieldCodec<int?> NumberOrNone(int min, int max) =>
         new ScalarCodec<int?>(
             new NumberSchema(min, max),
-            text => ParseInt(text),
+            NumberSchema.Read,
             number => FormatInt(number ?? 0),
             (row, name) => row.IsNull(name) ? null : row.Int(name),
             (row, name, number) => _ = number is { } some ? row.Number(name, some) : row.Null(name)
@@ -176,7 +176,7 @@ internal static class Codecs
     private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) =>
         new(schema, read, write, (row, name) => row.Int(name), (row, name, number) => row.Number(name, number));
 
-    private static int ParseInt(string text) => NumberSchema.TryRead(text, out var value) ? (int)value : 0;
+    private static int ParseInt(string text) => NumberSchema.Read(text) ?? 0;
 
     private static long Bytes(string text) => Quantities.TryBytes(text, out var bytes) ? bytes : 0;
 

@@ -20,11 +20,8 @@ internal static class ContainerSettingsCodec
 
     public static IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> Read(YamlMap map) =>
         from setting in ContainerSettings.All
-        where map.Find(setting.Name) is not null && !IsUnset(setting, map.Text(setting.Name))
+        where map.Find(setting.Name) is not null && map.Flag(setting.Name) != false
         select KeyValuePair.Create(setting.Name, ValuesOf(setting, map));
-
-    private static bool IsUnset(ContainerSetting setting, string text) =>
-        setting.Kind == ContainerSettingKind.Flag ? !BooleanSchema.IsTrue(text) : text == "false";
 
     private static IReadOnlyList<string> ValuesOf(ContainerSetting setting, YamlMap map) =>
         setting.Kind switch

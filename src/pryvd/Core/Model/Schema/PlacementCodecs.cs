@@ -93,7 +93,7 @@ internal static class PlacementCodecs
         .AddKey(
             "absent",
             new BooleanSchema(),
-            (c, map) => BooleanSchema.IsTrue(map.Text("absent")) ? c with { Not = true } : c,
+            (c, map) => map.Flag("absent") == true ? c with { Not = true } : c,
             (c, _) => c is { Not: true, Values.Count: 0 } ? YamlNodes.From(true) : null,
             "`true`: the node must not have the tag at all"
         )
@@ -186,27 +186,24 @@ internal static class PlacementCodecs
 
     private static PortSpec ReadPort(string name, YamlNode node) =>
         node is not YamlMap map
-            ? new PortSpec(name, NumberOrAuto(node))
-            : new PortSpec(name, map.Find("node") is { } fixedPort ? NumberOrAuto(fixedPort) : null)
+            ? new PortSpec(name, NumberSchema.Read(((YamlText)node).Value))
+            : new PortSpec(name, map.Number("node"))
             {
                 Part = map.Text("part"),
-                Inside = NumberSchema.TryRead(map.Text("port"), out var inside) ? (int)inside : null,
-                IsLocal = BooleanSchema.IsTrue(map.Text("local")),
+                Inside = map.Number("port"),
+                IsLocal = map.Flag("local") == true,
                 Address = string.Join(',', YamlNodes.Strings(map.Find("address"))),
                 Protocol = ComponentEnumNames.TryParse<PortProtocol>(map.Text("protocol"), out var protocol)
                     ? protocol
                     : PortProtocol.Tcp,
-                Internal = NumberSchema.TryRead(map.Text("internal"), out var number) ? (int)number : null,
-                Exposure = map.Text("public") switch
+                Internal = map.Number("internal"),
+                Exposure = map.Flag("public") switch
                 {
-                    "true" => PortExposure.Public,
-                    "false" => PortExposure.Private,
-                    _ => PortExposure.Default,
+                    true => PortExposure.Public,
+                    false => PortExposure.Private,
+                    null => PortExposure.Default,
                 },
             };
-
-    private static int? NumberOrAuto(YamlNode node) =>
-        NumberSchema.TryRead(((YamlText)node).Value, out var value) ? (int)value : null;
 
     private static YamlNode WritePort(PortSpec port)
     {
@@ -247,7 +244,7 @@ internal static class PlacementCodecs
             ? new RouteSpec(host, map.Text("port"), map.Text("role") == InstanceRole.Follower.Word())
             {
                 Path = path,
-                IsPrivate = map.Text("private") == "true",
+                IsPrivate = map.Flag("private") == true,
             }
             : new RouteSpec(host, ((YamlText)node).Value) { Path = path };
     }

@@ -48,12 +48,12 @@ internal sealed partial record CommandSchema : ValueSchema
 }
 
 /// <summary>An integer. Quotes are allowed, because the meaning is unambiguous.</summary>
-internal sealed record NumberSchema(long Min, long Max) : ValueSchema
+internal sealed record NumberSchema(int Min, int Max) : ValueSchema
 {
     public override string Expected => string.Create(CultureInfo.InvariantCulture, $"a whole number from {Min} to {Max}");
 
     public override bool Matches(YamlNode node) =>
-        node is YamlText text && TryRead(text.Value, out var value) && value >= Min && value <= Max;
+        node is YamlText text && Read(text.Value) is { } value && value >= Min && value <= Max;
 
     public override JsonObject ToJsonSchema() =>
         new()
@@ -64,8 +64,9 @@ internal sealed record NumberSchema(long Min, long Max) : ValueSchema
             ["pattern"] = "^[0-9]+$",
         };
 
-    public static bool TryRead(string text, out long value) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
+    /// <summary>Returns null if the text is not a number.</summary>
+    public static int? Read(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value) ? value : null;
 }
 
 internal sealed record BooleanSchema : ValueSchema
@@ -73,11 +74,16 @@ internal sealed record BooleanSchema : ValueSchema
     public override string Expected => "true or false";
 
     public override bool Matches(YamlNode node) =>
-        node
-            is YamlText { Value: "true" or "false" }
-                or YamlText { IsPlain: true, Value: "True" or "TRUE" or "False" or "FALSE" };
+        node is YamlText text && Read(text.Value) is not null && (text.IsPlain || text.Value.All(char.IsAsciiLetterLower));
 
-    public static bool IsTrue(string text) => text is "true" or "True" or "TRUE";
+    /// <summary>Returns null if the text is not a Boolean of YAML 1.2.</summary>
+    public static bool? Read(string text) =>
+        text switch
+        {
+            "true" or "True" or "TRUE" => true,
+            "false" or "False" or "FALSE" => false,
+            _ => null,
+        };
 
     public override JsonObject ToJsonSchema() => new() { ["enum"] = new JsonArray(true, false, "true", "false") };
 }

@@ -729,7 +729,7 @@ internal static class SpecFields
         file.Find("count") switch
         {
             YamlText { Value: EachNode } => spec with { Count = 0, OnEachNode = true },
-            YamlText count when NumberSchema.TryRead(count.Value, out var number) => spec with { Count = (int)number },
+            YamlText count when NumberSchema.Read(count.Value) is { } number => spec with { Count = number },
             _ => spec,
         };
 

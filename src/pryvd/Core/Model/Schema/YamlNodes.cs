@@ -10,6 +10,12 @@ internal static class YamlNodes
     public static string Text(this YamlMap map, string key, string fallback = "") =>
         map.Find(key) is YamlText text ? text.Value : fallback;
 
+    /// <summary>Returns null if the key is missing or is not a Boolean.</summary>
+    public static bool? Flag(this YamlMap map, string key) => BooleanSchema.Read(map.Text(key));
+
+    /// <summary>Returns null if the key is missing or is not a number.</summary>
+    public static int? Number(this YamlMap map, string key) => NumberSchema.Read(map.Text(key));
+
     /// <summary>Reads an executable and its arguments, given as one string or as a list.</summary>
     public static IReadOnlyList<string> Command(YamlNode node) =>
         node is YamlText text ? SplitCommand.Split(text.Value)?.Arguments ?? [] : Strings(node);
