@@ -52,7 +52,7 @@ public sealed class SpecYamlTests
         for (var seed = 0; seed < Specs; seed++)
         {
             var spec = RandomSpec(new Random(seed));
-            if (SpecRules.Validate(spec).Count == 0)
+            if (SpecRules.Validate(spec).Count == 0 && !ReplicationCheck.IsMissing(spec))
             {
                 valid++;
                 AssertSame(spec, $"seed {seed}");

@@ -104,13 +104,17 @@ internal static class Buckets
             && input.Running.Assignments.CopiesOf(assignment.Instance).Any(copy => !IsSurplus(component, copy.Instance))
         )
         {
+            var first = assignment.Instance.First;
+            var next = ReplicationCheck.IsMissing(assignment.Spec)
+                ? $"No other replica has its data. To keep the data, run 'pryvd backup create {first}', 'pryvd component "
+                    + $"switchover {first} --accept-loss' and 'pryvd backup restore {first}'"
+                : "A job switches over to another replica as soon as one is healthy";
             return new ClassifiedInstance(
                 assignment.Instance,
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}, and {assignment.Instance} is the primary. A job switches over to another replica as soon as "
-                    + "one is healthy"
+                $"{reason}, and {assignment.Instance} is the primary. {next}"
             );
         }
 

@@ -47,10 +47,12 @@ internal static class PrimaryFailover
             .ToList();
         if (healthy.Count == 0)
         {
+            var cause = ReplicationCheck.IsMissing(assignment.Spec) ? "has the data" : "is healthy";
+
             // A primary that has stopped but not failed is restarted instead of being replaced.
             return primary.Bucket == Bucket.Start
                 ? []
-                : [primary with { Reason = $"{primary.Reason}; no other replica is healthy, so none takes over" }];
+                : [primary with { Reason = $"{primary.Reason}; no other replica {cause}, so none takes over" }];
         }
 
         var withPositionHook = healthy.FindAll(item => item.Assignment!.Spec.Hooks.ContainsKey(HookNames.Position));

@@ -17,9 +17,11 @@ public static class Succession
     /// </summary>
     public static bool IsSyncTracked(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Third) is null;
 
-    /// <summary>Whether the replica is running and its node is responsive.</summary>
+    /// <summary>Whether the replica is running, replicates, and is on a responsive node.</summary>
     public static bool IsAvailable(ClusterState state, Assignment copy) =>
-        state.Nodes.Find(copy.Node) is { IsUnresponsive: false, IsRemoved: false } && state.Running.IsServing(copy);
+        state.Nodes.Find(copy.Node) is { IsUnresponsive: false, IsRemoved: false }
+        && state.Running.IsServing(copy)
+        && !ReplicationCheck.IsMissing(state, copy);
 
     /// <summary>
     /// Returns the followers that were in sync with the primary but whose replication position is currently unknown.

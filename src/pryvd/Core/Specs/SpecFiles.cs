@@ -178,6 +178,7 @@ public static class SpecFiles
             .. FindDuplicateHooks(parts),
             .. builder.Templates().Where(template => !file.Templates.ContainsKey(template.Path)).Select(MissingTemplateError),
             .. SpecRules.Validate(spec),
+            .. ReplicationCheck.Validate(spec),
             .. ValidateSchedule(spec),
             .. ValidateTemplates(spec),
         ];

@@ -137,6 +137,12 @@ internal static class DataProtectionAlerts
 
     private static string? FindReplicaError(ClusterState state, Assignment follower, long nowMs)
     {
+        if (ReplicationCheck.IsMissing(state, follower))
+        {
+            return "lacks its primary's data, because nothing replicates the volumes. Automatic failover is off. Replace "
+                + $"'replicas' with 'home: standby' in the file of {follower.Instance.Component}";
+        }
+
         if (state.Nodes.Find(follower.Node) is { State: NodeState.Dead } node)
         {
             return $"is on {node.Name}, which is dead";

@@ -33,6 +33,7 @@ public static class LostHome
                 .Any(copy =>
                     copy.Instance != assignment.Instance
                     && copy.HomeMade
+                    && !ReplicationCheck.IsMissing(assignment.Spec)
                     && IsNodeInCluster(state, copy)
                     && !ReportsDataLost(state, copy)
                 )

@@ -20,6 +20,7 @@ public static class AutomaticSwitchovers
     public static bool IsDue(ClusterState state, Assignment assignment) =>
         assignment is { Role: InstanceRole.Primary, Wanted: true }
         && (!IsWithinCount(state, assignment) || state.Nodes.Find(assignment.Node)?.State == NodeState.Draining)
+        && !ReplicationCheck.IsMissing(assignment.Spec)
         && state
             .Running.Assignments.CopiesOf(assignment.Instance)
             .Any(copy => copy.Role == InstanceRole.Follower && Stays(state, copy) && state.Running.IsServing(copy));

@@ -92,6 +92,15 @@ public static class SwitchoverJob
             return Fail($"{MoveJob.InstanceOf(job)} is no longer the primary; try again");
         }
 
+        if (ReplicationCheck.IsMissing(primary.Spec) && !job.Get(AcceptLoss))
+        {
+            return Fail(
+                $"{primary.Instance} stays the primary: nothing replicates its volumes, so no other replica has its data. "
+                    + $"Replace 'replicas' with 'home: standby', or discard the data with 'pryvd component switchover "
+                    + $"{primary.Instance.First} --accept-loss'"
+            );
+        }
+
         var successor = input
             .State.Running.Assignments.CopiesOf(primary.Instance)
             .Where(copy =>
