@@ -328,7 +328,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             marker.Write(folder);
         }
 
-        if ((assignment.HomeMade || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
+        var mustExist = assignment.HomeMade && !(marker is null && assignment.Spec.KeepsOnlyAccessLog);
+        if ((mustExist || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
             // The folder is a separately mounted disk with older data than expected. Report an I/O error, because reporting data
             // loss would trigger a failover to the standby copy. The mounted disk may hold newer data than the node's own disk.
@@ -340,7 +341,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             throw new DataLostException(lost);
         }
 
-        if (assignment.HomeMade)
+        if (mustExist)
         {
             return warning;
         }

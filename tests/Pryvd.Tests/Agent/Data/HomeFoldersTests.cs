@@ -37,6 +37,18 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal("precious", File.ReadAllText(Path.Combine(Home, "data")));
     }
 
+    [Fact]
+    public void The_built_in_proxy_starts_empty_on_a_replacement_machine_but_other_instances_on_each_node_do_not()
+    {
+        var proxy = Specs.Files.Read(FrontDoorFile.Read()).Specs[0] with { User = null };
+        var assignment = Make.Assignment(Make.Core0, 7, proxy) with { HomeMade = true };
+
+        Assert.Throws<DataLostException>(() => Folders.Ensure(assignment with { Spec = proxy with { Backup = true } }));
+        Assert.Throws<DataLostException>(() => Folders.Ensure(assignment with { Spec = proxy with { Traffic = "" } }));
+        Assert.Null(Folders.Ensure(assignment));
+        Assert.Null(HomeFolders.FindDataError(assignment, Home));
+    }
+
     /// <summary>A move can still copy the home to another node, where the user may exist.</summary>
     [Fact]
     public void A_home_is_created_even_if_the_user_of_the_instance_does_not_exist()

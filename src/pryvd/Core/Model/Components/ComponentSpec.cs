@@ -265,6 +265,12 @@ public sealed record ComponentSpec
     public bool KeepsData => Home != HomePolicy.Anywhere;
 
     /// <summary>
+    /// Whether this is a proxy on each node that is excluded from backups. Its data folder holds the access log of one machine,
+    /// so a replacement machine starts with an empty folder.
+    /// </summary>
+    public bool KeepsOnlyAccessLog => OnEachNode && !Backup && Traffic.Length > 0;
+
+    /// <summary>
     /// Returns true if the id's instance number and replica number are within the counts that the spec defines.
     /// </summary>
     public bool Has(InstanceId instance) =>
