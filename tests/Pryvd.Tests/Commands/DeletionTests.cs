@@ -141,6 +141,36 @@ public sealed class DeletionTests
         Restore();
     }
 
+    [Theory]
+    [InlineData(true, "purged", "plain")]
+    [InlineData(true, "expires", "PASSWORD compose.project plain")]
+    [InlineData(false, "purged", "PASSWORD plain")]
+    public void Only_the_purge_of_a_compose_project_deletes_its_secrets(bool isProject, string data, string remaining)
+    {
+        const string scope = "component/core";
+        var variables = Make.Set(scope, "plain", "1");
+        variables.SetVars.Writes.Add(
+            new VarWrite
+            {
+                Scope = scope,
+                Key = "PASSWORD",
+                Sealed = Make.Hash(1),
+            }
+        );
+        if (isProject)
+        {
+            variables.SetVars.Writes.Add(Make.Write(scope, "compose.project", "{}"));
+        }
+
+        Assert.Equal("ok", _records.Apply(variables).Code);
+        Put(1);
+
+        Delete(data);
+
+        var keys = _records.State.Vars.InScope(Pryvd.Model.VarScope.ForComponent("core")).Select(item => item.Name.Key);
+        Assert.Equal(remaining.Split(' '), keys.Order(StringComparer.Ordinal));
+    }
+
     private void AdvanceTime(long byMs) =>
         Assert.Equal(
             "ok",

@@ -15,7 +15,7 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
 {
-    public const string RecordKey = "compose.project";
+    public const string RecordKey = Commands.ProjectVariables.RecordKey;
 
     /// <summary>
     /// A warning that this compose project replaces a different project with the same name. Null if it does not.

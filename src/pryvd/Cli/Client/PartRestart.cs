@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Client;
 
@@ -11,14 +13,40 @@ internal sealed class PartRestart(Call call, string name)
     /// <exception cref="CliException">The restarted service does not become healthy in time.</exception>
     public async Task Run(bool isDetached)
     {
-        var restart = await call.Once(options =>
-            call.Daemon.Components.RestartPartAsync(new RestartPartRequest { Part = name }, options)
-        );
-        var part = isDetached ? null : await WaitHealthyAsync(restart);
+        var restarted = new List<(string Part, string? State)>();
+        foreach (var target in (await CopiesOnOtherNodesAsync()).Prepend(name))
+        {
+            var restart = await call.Once(options =>
+                call.Daemon.Components.RestartPartAsync(new RestartPartRequest { Part = target }, options)
+            );
+            restarted.Add((restart.Part, isDetached ? null : (await WaitHealthyAsync(restart)).State));
+        }
+
         call.Output.Print(
-            new JsonObject { ["part"] = restart.Part, ["state"] = part?.State },
-            isDetached ? $"{restart.Part} is being restarted." : $"{restart.Part} has restarted and is {part!.State}."
+            new JsonObject { ["part"] = restarted[0].Part, ["state"] = restarted[0].State },
+            [
+                .. restarted.Select(item =>
+                    isDetached ? $"{item.Part} is being restarted." : $"{item.Part} has restarted and is {item.State}."
+                ),
+            ]
         );
+    }
+
+    /// <summary>A name without an instance number, such as wiki/web, also covers the copies that the key 'nodes' adds.</summary>
+    private async Task<IEnumerable<string>> CopiesOnOtherNodesAsync()
+    {
+        if (name.Split('/') is not [var owner, var part])
+        {
+            return [];
+        }
+
+        var prefix = $"{SpreadParts.NameOf(owner, part)}/";
+        var component = await ComponentChange.Get(call, owner);
+        return component
+            .Instances.Where(instance =>
+                instance.Id.StartsWith(prefix, StringComparison.Ordinal) && ComponentFormatter.Runs(instance)
+            )
+            .Select(instance => $"{instance.Id}/{part}");
     }
 
     private async Task<Part> WaitHealthyAsync(RestartPartReply restart)

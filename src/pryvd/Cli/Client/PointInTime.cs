@@ -51,6 +51,7 @@ internal sealed class PointInTime(Call call)
         var component = await ComponentChange.Get(call, target.Split('/')[0]);
         var instances = component
             .Instances.Select(instance => Model.Components.InstanceId.TryParse(instance.Id, out var id) ? id.First : default)
+            .Where(instance => instance.Component == component.Name)
             .Distinct()
             .Order()
             .Select(instance => $"{instance}")

@@ -150,7 +150,9 @@ internal static class Deletions
     private static void Purge(StateTransaction transaction, DeletedComponent deleted)
     {
         transaction.Put(Tables.DeletedComponents, deleted with { ExpiresMs = 0, EmptyFrom = transaction.Index.Value });
+        var original = transaction.State.Running.Versions.ForComponent(deleted.Name).LastOrDefault()?.Spec.Cloned?.Of;
         transaction.RemoveVersions(deleted.Name);
+        ProjectVariables.DeleteIfPurged(transaction, original ?? deleted.Name);
         transaction
             .State.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == deleted.Name)
             .ToList()

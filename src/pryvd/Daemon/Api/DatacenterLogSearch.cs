@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.LogCollection;
+using Pryvd.Model.Components;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Node = Pryvd.Model.Node;
@@ -39,7 +40,10 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             );
         }
 
-        var replies = await Task.WhenAll(collectors.Select(collector => QueryAsync(collector, query, cancel)));
+        var queries = SubjectsOf(query.Subject).Select(subject => new FindLogsRequest(query) { Subject = subject });
+        var replies = await Task.WhenAll(
+            queries.SelectMany(one => collectors.Select(collector => QueryAsync(collector, one, cancel)))
+        );
         var newest = new NewestLines(query.Most);
         foreach (var line in replies.SelectMany(reply => reply.Lines))
         {
@@ -55,11 +59,21 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             new FoundLogs
             {
                 IsCut = newest.IsTruncated || replies.Any(reply => reply.IsCut),
-                Notices = { replies.SelectMany(reply => reply.Notices) },
+                Notices = { replies.SelectMany(reply => reply.Notices).Distinct() },
             },
             ""
         );
     }
+
+    /// <summary>A search for a component also covers the copies of its services on other nodes, including removed ones.</summary>
+    private IEnumerable<string> SubjectsOf(string subject) =>
+        session
+            .Store.Read()
+            .State.Running.Versions.ForComponent(subject)
+            .SelectMany(version => SpreadParts.Derive(version.Spec))
+            .Select(spec => spec.Name)
+            .Prepend(subject)
+            .Distinct();
 
     private FindLogsRequest Validate(FindLogsRequest request)
     {

@@ -1,0 +1,37 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Commands;
+
+/// <summary>The variables that applying a compose project creates: its secrets, and the record of its data folders.</summary>
+public static class ProjectVariables
+{
+    public const string RecordKey = "compose.project";
+
+    /// <summary>
+    /// Deletes the variables of a project that has been purged. Clones read the secrets of their original, so the secrets stay
+    /// until the last clone is purged too.
+    /// </summary>
+    internal static void DeleteIfPurged(StateTransaction transaction, string component)
+    {
+        var state = transaction.State;
+        var scope = VarScope.ForComponent(component);
+        var isPurged =
+            !state.Running.Components.ContainsKey(component)
+            && state.Running.Deleted.GetValueOrDefault(component) is { DataRetention: DataRetention.Purged };
+
+        // A deleted record counts, because a client may delete the record while the instances are still stopping.
+        var isProject = state.Vars.FindAny(new VarName(scope, RecordKey)) is not null;
+        if (state.Cluster!.ClusterVersion < CommandVersions.Sixth || !isPurged || !isProject)
+        {
+            return;
+        }
+
+        var hasClones = state.Running.Versions.All.Any(version => version.Spec.Cloned?.Of == component);
+        var unused = state.Vars.InScope(scope).Where(item => item.Name.Key == RecordKey || (item.IsSecret && !hasClones));
+        foreach (var item in unused.ToList())
+        {
+            VarWrites.Delete(transaction, item.Name);
+        }
+    }
+}
