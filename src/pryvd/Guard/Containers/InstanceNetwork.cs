@@ -285,25 +285,23 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
-    private static (string Subnet, string Gateway) RangeOf(JsonElement network) =>
-        network
+    private static (string Subnet, string Gateway) RangeOf(JsonElement network)
+    {
+        var range = network
             .GetProperty("IPAM")
             .GetProperty("Config")
             .EnumerateArray()
-            .Select(item =>
-                (
-                    Subnet: item.GetProperty("Subnet").GetString()!,
-                    Gateway: item.TryGetProperty("Gateway", out var gateway) ? gateway.GetString()! : ""
-                )
-            )
-            .First(item => !item.Subnet.Contains(':', StringComparison.Ordinal))
-            is var range
-        && range.Gateway.Length > 0
-            ? range
-            : (
-                range.Subnet,
-                TextOf(BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1)
-            );
+            .First(item => !item.GetProperty("Subnet").GetString()!.Contains(':', StringComparison.Ordinal));
+        var subnet = range.GetProperty("Subnet").GetString()!;
+
+        // For an internal network without a DNS server, podman reports the gateway as the text "<nil>".
+        if (range.TryGetProperty("Gateway", out var gateway) && IPAddress.TryParse(gateway.GetString(), out var address))
+        {
+            return (subnet, $"{address}");
+        }
+
+        return (subnet, TextOf(BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(subnet).BaseAddress.GetAddressBytes()) + 1));
+    }
 
     private static string TextOf(uint address)
     {

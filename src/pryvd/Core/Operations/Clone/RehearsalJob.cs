@@ -153,9 +153,15 @@ public static class RehearsalJob
         var kept = job.Get(KeepsClone) ? $", and the clone {job.Get(CloneJob.CloneName)} is kept" : "";
         var effect = $"{job.Get(Job.CloneOf)} was not updated{kept}";
         return HasFailed(job)
-            ? new StepResult(StepOutcome.Fail, $"{effect}; {job.Get(Failure)}")
+            ? new StepResult(StepOutcome.Fail, $"{effect}; {DescribeFailure(job)}")
             : StepResult.Done($"the new version passed; its update took {Seconds(job.Get(UpdateMs) ?? 0)}. {effect}");
     }
+
+    /// <summary>A node's report may end with a reference to the clone's logs, which are deleted with the clone.</summary>
+    private static string DescribeFailure(Job job) =>
+        job.Get(KeepsClone)
+            ? job.Get(Failure)
+            : $"{job.Get(Failure).Split("; 'pryvd logs ")[0].TrimEnd('.')}. To inspect the clone and its logs, rehearse with --keep-clone";
 
     private static string Seconds(long ms) => JobMessages.Time(TimeSpan.FromSeconds(Math.Round(ms / 1_000.0, 1)));
 }

@@ -1,8 +1,10 @@
 using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
+using Pryvd.Guard;
 using Pryvd.Guard.Containers;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Protocol;
+using Pryvd.Guard.Units;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
@@ -72,6 +74,26 @@ internal sealed class CloneIsolation(AgentPaths paths)
                 $"The clone is not started, because nft could not create the table '{Table}' that isolates it. "
                     + "Check that 'nft list ruleset' works on this node."
             );
+        }
+    }
+
+    /// <summary>
+    /// Creates a clone's network in place of the guard. A guard of release 0.5 fails to create it if podman uses CNI, but uses
+    /// a network that exists.
+    /// </summary>
+    /// <exception cref="DriverException">The engine rejected the request or did not answer.</exception>
+    public static void CreateNetwork(GuardFolder guard, StartRequest request)
+    {
+        var order = GuardMessages.RequestOf(request).StartContainer;
+        var name = UnitNames.For(guard).Container(request.Instance.Parent);
+        var network = new InstanceNetwork(new Engine(order.Engine), name, guard.GetOrCreateMarker()) { IsIsolated = true };
+        try
+        {
+            network.Ensure(order.Network, request.Instance.Component);
+        }
+        catch (GuardException failure)
+        {
+            throw new DriverException(failure.Message, failure);
         }
     }
 

@@ -104,6 +104,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (isolation is not null && request.Container is { Network.Mode: "" })
         {
             await CloneIsolation.CloseNodeAsync(this, ct);
+            if (OtherRelease is not null)
+            {
+                await Task.Run(() => CloneIsolation.CreateNetwork(_folder, request), ct);
+            }
         }
 
         var reply = await CallAsync(() => GuardMessages.RequestOf(request, isolation), ct);
