@@ -152,3 +152,39 @@ class CreatingWithObstacles(FromLaptop):
         self.assertEqual(["voter"] * 3, [member["role"] for member in laptop.json("status")["members"]])
         self.assertEqual(1, len(list(laptop.home.glob(".config/pryvd/*.recovery.key"))))
         self.deploy(site, laptop)
+
+
+class UpgradingWithObstacles(FromLaptop):
+    def test_an_upgrade_checks_first_stops_at_a_problem_and_can_be_run_again(self) -> None:
+        site, laptop = self.bare(3)
+        options = ["--sudo-password-file", "password", "--yes"]
+        upgrade = ["cluster", "upgrade", *options]
+        laptop.pryvd("cluster", "create", "prod", "admin@n1", "admin@n2", "admin@n3", "--package", lab.package("old"), "--no-engine", "--no-network", *options)
+
+        def versions() -> list[str]:
+            return [machine.json("version")["version"] for machine in site.machines]
+
+        old, new = versions()[0], laptop.json("version")["version"]
+        (laptop.home / "cut.deb").write_bytes(lab.package("new").read_bytes()[:1_000_000])
+        self.assertIn("could not use cut.deb", laptop.pryvd(*upgrade, "--package", "cut.deb", code=1))
+        (laptop.home / "sick.yaml").write_text("{component: sick, command: [/bin/false]}")
+        laptop.pryvd("component", "apply", "sick.yaml", "--yes", code=1)
+        self.assertIn("--ignore sick", laptop.pryvd(*upgrade, code=1))
+        self.assertEqual([old] * 3, versions())
+
+        upgrade += ["--ignore", "sick"]
+        for machine in site.machines:
+            machine.write("/etc/pryvd/pryvd.yaml", "no_such_setting: 1\n")
+        self.assertIn("The upgrade stopped at", laptop.pryvd(*upgrade, code=1))
+        self.assertCountEqual([new, old, old], versions())
+        for machine in site.machines:
+            machine.write("/etc/pryvd/pryvd.yaml", "")
+            machine.sh("systemctl reset-failed pryvd; systemctl start pryvd")
+        site.settled()
+        lab.until("all nodes are ready", lambda: {node["state"] for node in laptop.json("node", "list")["nodes"]} == {"ready"})
+
+        self.assertEqual(2, len(laptop.json(*upgrade)["upgraded"]))
+        self.assertEqual([new] * 3, [machine.status()["version"] for machine in site.machines])
+        self.assertEqual({"upgraded": [], "snapshot": None}, laptop.json(*upgrade))
+        self.assertIn("is older than", laptop.pryvd(*upgrade, "--package", lab.package("old"), code=1))
+        self.assertEqual([lab.package("new").name], [file.name for file in laptop.home.glob(".config/pryvd/prod.packages/*")])

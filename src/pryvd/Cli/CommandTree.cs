@@ -17,7 +17,14 @@ internal static class CommandTree
         ("dev", globals => globals.HasDaemon ? DevVerb.Create(globals) : Verb.LinuxOnly("dev")),
         ("run", globals => globals.HasDaemon ? RunVerb.Create(globals) : Verb.LinuxOnly("run")),
         ("guard", globals => globals.HasDaemon ? GuardVerb.Create(globals) : Verb.LinuxOnly("guard")),
-        ("cluster", globals => Noun("cluster", "Set up a cluster on bare machines, over ssh", ClusterCreate.Create(globals))),
+        ("cluster", globals =>
+            Noun(
+                "cluster",
+                "Set up a cluster on bare machines, over ssh",
+                ClusterCreate.Create(globals),
+                ClusterUpgrade.Create(globals)
+            )
+        ),
         ("init", InitVerb.Create),
         ("join", JoinVerb.Create),
         ("leave", LeaveVerb.Create),

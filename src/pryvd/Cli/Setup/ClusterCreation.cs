@@ -25,6 +25,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     {
         var contexts = ContextFile.Read(call.Terminal);
         var folder = contexts.Folder;
+        setup.UsePackagesOf(name);
         await setup.SurveyAsync();
         var first = CheckMembership(contexts);
         await setup.CheckPortsAsync(new Dictionary<string, HostAndPort>());
@@ -34,12 +35,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         {
             var id = await InitAsync(first!);
             var keyFile = await TakeRecoveryKeyAsync(first!, Path.Combine(folder, $"{name}-{id[..ShortIdLength]}.recovery.key"));
-            foreach (var node in setup.Nodes.Where(node => node != first))
-            {
-                await JoinAsync(node, first!, id);
-            }
-
-            await WaitForVotersAsync(first!);
+            await JoinOthersAsync(first!, id);
             SaveContext(first!, id);
             if (withNetwork)
             {
@@ -53,6 +49,17 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         {
             throw CliException.Failed(failure.Message, MachineSetup.RunAgain);
         }
+    }
+
+    /// <summary>Joins the other machines to the cluster of <paramref name="first"/>, and waits for enough voters.</summary>
+    public async Task JoinOthersAsync(NewNode first, string id)
+    {
+        foreach (var node in setup.Nodes.Where(node => node != first))
+        {
+            await JoinAsync(node, first, id);
+        }
+
+        await WaitForVotersAsync(first);
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Pryvd.Specs.Units;
 
 namespace Pryvd.Cli.Setup;
@@ -9,20 +8,6 @@ namespace Pryvd.Cli.Setup;
 /// <param name="UsesPodman">Whether podman is the container engine. If so, its socket must be enabled.</param>
 internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> Packages, PackageFile? Pryvd, bool UsesPodman)
 {
-    /// <summary>
-    /// Shell code at the start of each install script. It first waits for any script left over from an interrupted setup. It then
-    /// defines a function that redirects output to a log file, because otherwise a closed ssh connection would kill the package
-    /// manager halfway.
-    /// </summary>
-    private const string Preamble = """
-        exec 9>/run/pryvd-setup.lock
-        flock 9
-        export DEBIAN_FRONTEND=noninteractive ZYPP_LOCK_TIMEOUT=600
-        log=/var/log/pryvd-setup.log
-        logged() { "$@" >>$log 2>&1 </dev/null 9>&- || { tail -n 6 $log >&2; echo "The full output is in $log." >&2; exit 1; }; }
-
-        """;
-
     public IEnumerable<string> Names => Pryvd is null ? Packages : Packages.Prepend(Pryvd.Name);
 
     public static InstallPlan Create(MachineSurvey machine, IReadOnlyList<PackageFile> files, bool wantsEngine)
@@ -59,19 +44,19 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
             // or one repository may be unreachable.
             report("updating the package lists");
             const string prepare = "{ dpkg --force-confold --configure -a || true; apt-get update -q || true; } >>$log 2>&1 9>&-";
-            await machine.RunAsync("update the package lists", Preamble + prepare);
+            await machine.RunAsync("update the package lists", PackageInstaller.Preamble + prepare);
         }
 
         if (Packages.Count > 0)
         {
             report($"installing {string.Join(", ", Packages)}");
-            await machine.RunAsync("install packages", Preamble + string.Join('\n', InstallSteps()));
+            await machine.RunAsync("install packages", PackageInstaller.Preamble + string.Join('\n', InstallSteps()));
         }
 
         if (Pryvd is not null)
         {
             report($"installing {Pryvd.Name}");
-            await InstallPryvdAsync(machine, Pryvd, stop);
+            await new PackageInstaller(machine, PackageManager, Pryvd, stop).InstallAsync();
         }
 
         List<string> steps = ["logged systemctl enable --now pryvd-guard.service pryvd.service"];
@@ -85,7 +70,7 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
             steps.Add($"logged gpasswd -a {ShellQuote.Quote(user)} pryvd");
         }
 
-        await machine.RunAsync("start pryvd", Preamble + string.Join('\n', steps));
+        await machine.RunAsync("start pryvd", PackageInstaller.Preamble + string.Join('\n', steps));
     }
 
     /// <summary>
@@ -96,34 +81,8 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
         Packages
             .GroupBy(package =>
                 PackageManager == "apt-get" && package.StartsWith("wireguard-", StringComparison.Ordinal)
-                    ? $"{InstallCommand} --no-install-recommends"
-                    : InstallCommand
+                    ? $"{PackageInstaller.InstallCommand(PackageManager)} --no-install-recommends"
+                    : PackageInstaller.InstallCommand(PackageManager)
             )
             .Select(packages => $"logged {packages.Key} {string.Join(' ', packages)}");
-
-    private string InstallCommand =>
-        PackageManager switch
-        {
-            "apt-get" => "apt-get install -y -q -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold",
-            "zypper" => "zypper --non-interactive install --allow-unsigned-rpm",
-            _ => "dnf install -y",
-        };
-
-    private async Task InstallPryvdAsync(RemoteMachine machine, PackageFile package, CancellationToken stop)
-    {
-        await using var content = File.OpenRead(package.Path);
-        var hash = Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop));
-        content.Position = 0;
-        var script = $"""
-            folder=$(mktemp -d /var/tmp/pryvd-setup.XXXXXX)
-            trap 'rm -rf "$folder"' EXIT
-            trap 'exit 1' HUP PIPE TERM
-            chmod 755 "$folder"
-            file=$folder/pryvd.{(package.IsDeb ? "deb" : "rpm")}
-            cat >"$file"
-            echo "{hash}  $file" | sha256sum --check --quiet >&2
-            logged {InstallCommand} "$file"
-            """;
-        await machine.RunAsync("install pryvd", Preamble + script, content);
-    }
 }

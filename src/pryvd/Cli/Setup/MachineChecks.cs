@@ -29,9 +29,7 @@ internal static partial class MachineChecks
         }
         else if (!machine.IsPryvdInstalled && !packages.Any(package => package.Fits(machine)))
         {
-            var kind = machine.PackageManager == "apt-get" ? "deb" : "rpm";
-            yield return $"there is no {kind} package of pryvd for {machine.Architecture}. "
-                + $"Build one with 'make {kind}' on that architecture, and pass it with --package.";
+            yield return NoPackage(machine);
         }
 
         if (VersionOf(machine.Kernel) < MinKernel)
@@ -78,7 +76,15 @@ internal static partial class MachineChecks
         }
     }
 
-    private static Version VersionOf(string text) =>
+    public static string NoPackage(MachineSurvey machine)
+    {
+        var kind = machine.PackageManager == "apt-get" ? "deb" : "rpm";
+        return $"there is no {kind} package of pryvd for {machine.Architecture}. "
+            + $"Build one with 'make {kind}' on that architecture, and pass it with --package.";
+    }
+
+    /// <summary>Reads the first two numbers of a version.</summary>
+    public static Version VersionOf(string text) =>
         Version.TryParse(LeadingVersion().Match(text).Value, out var version) ? version : new Version(0, 0);
 
     [GeneratedRegex(@"\A\d+\.\d+")]

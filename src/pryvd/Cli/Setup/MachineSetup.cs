@@ -20,27 +20,41 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     private const int MaxPasswordAttempts = 3;
 
     private readonly IReadOnlyList<ContextAddress> _addresses = options.Addresses(call);
-    private readonly IReadOnlyList<PackageFile> _packages = PackageFile.Find(call.Value(options.Packages) ?? []);
+    private readonly List<PackageFile> _packages = [.. PackageFile.Find(call.Value(options.Packages) ?? [])];
     private readonly List<RemoteMachine> _machines = [];
     private readonly List<NewNode> _nodes = [];
     private readonly List<string> _problems = [];
     private readonly Lock _printing = new();
     private string? _sudoPassword;
+    private SavedPackages? _saved;
 
     /// <summary>The machines that were inspected successfully, in command-line order.</summary>
     public IReadOnlyList<NewNode> Nodes => _nodes;
 
     public void AddProblem(string host, string problem) => _problems.Add($"{host}: {problem}");
 
+    /// <summary>Falls back on the packages that were saved for a context, and saves those that get installed.</summary>
+    public void UsePackagesOf(string context)
+    {
+        _saved = new SavedPackages(ContextFile.Read(call.Terminal), context);
+        if (call.Value(options.Packages) is null or [])
+        {
+            _packages.AddRange(_saved.List());
+        }
+    }
+
+    /// <summary>Logs in to the machines on the command line, and checks that they can become nodes.</summary>
+    public Task SurveyAsync() => SurveyAsync(_addresses, machine => MachineChecks.Problems(machine, _packages));
+
     /// <summary>Logs in to each machine and checks it. Logins run one at a time, because each may prompt the user.</summary>
-    public async Task SurveyAsync()
+    public async Task SurveyAsync(IEnumerable<ContextAddress> addresses, Func<MachineSurvey, IEnumerable<string>> findProblems)
     {
         if (call.Value(options.SudoPasswordFile) is { } file)
         {
             _sudoPassword = await BoundedText.Secret(file, "password", call.Terminal, call.Stop);
         }
 
-        foreach (var address in _addresses)
+        foreach (var address in addresses)
         {
             var machine = new RemoteMachine(address, call.Terminal, call.Stop);
             _machines.Add(machine);
@@ -49,7 +63,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
                 var node = await SurveyAsync(machine);
                 _nodes.Add(node);
                 Report(machine.Host, $"found {node.Survey.System} on {node.Survey.Architecture}, named {node.Name}");
-                _problems.AddRange(MachineChecks.Problems(node.Survey, _packages).Select(text => $"{machine.Host}: {text}"));
+                _problems.AddRange(findProblems(node.Survey).Select(text => $"{machine.Host}: {text}"));
             }
             catch (CliException failure)
             {
@@ -151,6 +165,8 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         await Question.Confirm(call, call.Value(options.Yes), string.Join('\n', [.. installs, .. accounts, outcome]));
 
         var errors = await Task.WhenAll(_nodes.Select(node => TryInstallAsync(node, plans[node])));
+        var installed = _nodes.Where((_, index) => errors[index] is null).Select(node => plans[node].Pryvd);
+        _saved?.Add(installed.OfType<PackageFile>());
         if (errors.Any(error => error is not null))
         {
             throw CliException.Failed(string.Join('\n', errors.OfType<string>()), RunAgain);

@@ -29,7 +29,11 @@ internal sealed class MachineSurvey
         if cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -qE ':1CF3 [0-9A-F]+:0000 0A'; then echo peer_port=taken; fi
         if has dpkg-query; then
           case $(dpkg-query -Wf '${Status}' pryvd 2>/dev/null) in *half* | *unpacked) echo package=incomplete ;; esac
+          echo "package_version=$(dpkg-query -Wf '${Version}' pryvd 2>/dev/null)"
+        elif rpm --quiet -q pryvd 2>/dev/null; then
+          echo "package_version=$(rpm -q --qf '%{VERSION}-%{RELEASE}' pryvd)"
         fi
+        ! has pryvd || echo "program_version=$(pryvd version -o table | cut -d' ' -f2)"
         [ ! -e /var/lib/pryvd/identity/cluster.json ] || echo identity=present
         ! has pryvd || echo "status=$(pryvd status -o json 2>/dev/null | tr -d '\n')"
         """;
@@ -86,6 +90,12 @@ internal sealed class MachineSurvey
     public bool IsPeerPortTaken => Fact("peer_port") == "taken";
 
     public bool IsPryvdInstalled => Has("pryvd") && Fact("package") != "incomplete";
+
+    /// <summary>The version of the installed pryvd package, such as 0.5.0-1. Empty if pryvd is not from a package.</summary>
+    public string PackageVersion => Fact("package_version");
+
+    /// <summary>Whether the running daemon has the version of the installed program.</summary>
+    public bool IsDaemonCurrent => Status("version") == Fact("program_version");
 
     public bool IsDaemonRunning => _status is not null;
 

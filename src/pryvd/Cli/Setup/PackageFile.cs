@@ -42,8 +42,11 @@ internal sealed partial record PackageFile(string Path)
             return [.. named.Select(path => new PackageFile(path))];
         }
 
-        string?[] folders = [".", BuildFolder, OwnBuildFolder()];
-        return
+        return In(".", BuildFolder, OwnBuildFolder());
+    }
+
+    /// <summary>Returns the packages in those of the folders that exist, newest first.</summary>
+    public static IReadOnlyList<PackageFile> In(params string?[] folders) =>
         [
             .. folders
                 .Where(Directory.Exists)
@@ -52,7 +55,6 @@ internal sealed partial record PackageFile(string Path)
                 .OrderByDescending(File.GetLastWriteTimeUtc)
                 .Select(path => new PackageFile(path)),
         ];
-    }
 
     public bool Fits(MachineSurvey machine) =>
         IsDeb == (machine.PackageManager == "apt-get") && (Architecture ?? machine.Architecture) == machine.Architecture;

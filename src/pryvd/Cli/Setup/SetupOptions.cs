@@ -6,7 +6,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Setup;
 
-/// <summary>The arguments that 'cluster create' and 'node add' share.</summary>
+/// <summary>The arguments of the commands that install pryvd over ssh.</summary>
 internal sealed class SetupOptions
 {
     public Argument<string[]> Machines { get; } =
@@ -20,7 +20,8 @@ internal sealed class SetupOptions
         new("--package")
         {
             Description =
-                "The pryvd package (.deb or .rpm); may be repeated [default: the newest in the current folder or in ./out]",
+                "The pryvd package (.deb or .rpm); may be repeated [default: the newest in the current folder or in ./out, "
+                + "or else the one last installed through this context]",
             HelpName = "FILE",
         };
 

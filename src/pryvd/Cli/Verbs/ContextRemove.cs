@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Setup;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -25,6 +26,7 @@ internal static class ContextRemove
             var wasUsed = file.Current == removed;
             file.Current = wasUsed ? ContextFile.Default : file.Current;
             file.Write();
+            new SavedPackages(file, removed).Clear();
             call.Output.Print(
                 new JsonObject { ["name"] = removed },
                 wasUsed

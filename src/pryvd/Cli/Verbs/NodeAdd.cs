@@ -39,6 +39,11 @@ internal static class NodeAdd
                 .Members.Where(member => member.State == "ready" || member.Leader)
                 .DistinctBy(member => member.Name)
                 .ToDictionary(member => member.Name, member => HostAndPort.Parse(member.Address, DaemonOptions.DefaultPeerPort)!);
+            if (call.Daemon.Address is not null)
+            {
+                setup.UsePackagesOf(call.ContextName ?? ContextFile.Read(call.Terminal).Current);
+            }
+
             await setup.SurveyAsync();
             CheckMembership(setup, status, nodes.Nodes);
             using (var member = call.Daemon.Address is { } address ? new RemoteMachine(address, call.Terminal, call.Stop) : null)

@@ -1,0 +1,66 @@
+using Pryv.V1;
+
+namespace Pryvd.Cli.Setup;
+
+/// <summary>Decides whether a node can be upgraded, and whether the cluster can spare a daemon.</summary>
+internal static class UpgradeChecks
+{
+    private const long MinFreeBytes = 512L << 20;
+
+    public static bool IsJoined(Node node) => node.State is not ("discovered" or "commissioning" or "decommissioned");
+
+    public static IEnumerable<string> Problems(MachineSurvey machine, string clusterId, IReadOnlyList<PackageFile> packages)
+    {
+        if (!machine.IsDaemonRunning)
+        {
+            yield return "no daemon answers. See 'systemctl status pryvd' on that machine.";
+        }
+        else if (machine.ClusterId != clusterId)
+        {
+            yield return "the machine is not a node of this cluster.";
+        }
+        else if (machine.PackageManager is null || machine.PackageVersion.Length == 0)
+        {
+            yield return "pryvd was not installed from a package. Upgrade this node by hand, and name only the other machines.";
+        }
+        else if (!packages.Any(package => package.Fits(machine)))
+        {
+            yield return MachineChecks.NoPackage(machine);
+        }
+
+        if (machine.FreeBytes < MinFreeBytes)
+        {
+            yield return $"/var/lib has {machine.FreeBytes >> 20} MiB free, and the upgrade needs {MinFreeBytes >> 20} MiB.";
+        }
+    }
+
+    /// <summary>Compares only the first two numbers, because the formats of stored data change only with these.</summary>
+    public static bool IsDowngrade(MachineSurvey machine, string packageVersion) =>
+        MachineChecks.VersionOf(packageVersion) < MachineChecks.VersionOf(machine.PackageVersion);
+
+    public static bool IsUpToDate(MachineSurvey machine, string packageVersion) =>
+        machine.IsPryvdInstalled && machine.PackageVersion == packageVersion && machine.IsDaemonCurrent;
+
+    /// <summary>Lists the reasons not to restart a daemon now.</summary>
+    /// <param name="ignored">The components that need not be healthy.</param>
+    public static IEnumerable<string> Blockers(
+        StatusReply status,
+        IEnumerable<Node> nodes,
+        IEnumerable<Component> components,
+        IReadOnlyCollection<string> ignored
+    )
+    {
+        // A node in maintenance keeps that state while it is off, so the connections to the members are checked as well.
+        var silent = nodes
+            .Where(node => node.State is "unreachable" or "dead")
+            .Select(node => node.Name)
+            .Union(status.Members.Where(member => member.Problem.Length > 0).Select(member => member.Name))
+            .Select(name => $"{name} does not answer. Start it, or remove it with 'pryvd node decommission {name}'.");
+        var unhealthy =
+            from component in components
+            where !ignored.Contains(component.Name)
+            from instance in component.Instances.Where(instance => instance.Missing.Length > 0).Take(1)
+            select $"{instance.Id} {instance.Missing}. Repair it, or add '--ignore {component.Name}'.";
+        return silent.Concat(unhealthy);
+    }
+}
