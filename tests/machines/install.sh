@@ -17,12 +17,16 @@ need nft nftables
 need pebble pebble
 need ssh openssh-client
 need curl curl
+need podman podman
+need rclone rclone
+need redis-server redis-server
 need ansible-playbook ansible-core
 need cloud-init cloud-init
 [ -d /usr/lib/postgresql ] || packages="$packages postgresql"
 [ -x /bin/busybox ] || packages="$packages busybox-static"
 /usr/bin/python3 -c 'import grpc' 2>/dev/null || packages="$packages python3-grpcio"
 /usr/bin/python3 -c 'import yaml' 2>/dev/null || packages="$packages python3-yaml"
+/usr/bin/python3 -c 'import psycopg2, redis' 2>/dev/null || packages="$packages python3-psycopg2 python3-redis"
 
 if [ -n "$packages" ]; then
     # cloud-init is only used to validate files. It must not configure this host at the next boot.

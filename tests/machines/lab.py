@@ -16,6 +16,7 @@ NET = REPO / "tests/EndToEnd/lab/net.sh"
 DOTNET = pathlib.Path(shutil.which("dotnet") or "/usr/bin/dotnet").resolve().parent
 TESTS = REPO / "tests/Pryvd.Tests/bin/Release/net10.0"
 OUT = pathlib.Path(os.environ.get("PRYVD_MACHINES", REPO / "out/machines"))
+HOSTS = "127.0.0.1 localhost\n" + "".join(f"10.77.0.{i} n{i}\n" for i in range(1, 10))
 
 
 # The shortest and the longest polling interval in seconds for conditions inside a machine. Every wait has a deadline.
@@ -44,7 +45,7 @@ def until(what, condition, patience=30.0, pace=PACE):
 
 
 def package(build, kind="deb"):
-    """The package of one of the two builds, `old` or `new`."""
+    """The package of a build: `old`, `new`, or `released` for the previous release."""
     found = sorted((OUT / build).glob(f"*.{kind}"))
     assert len(found) == 1, f"{OUT / build} holds {len(found)} packages of kind {kind}; make e2e-machines builds one"
     return found[0]
@@ -52,6 +53,7 @@ def package(build, kind="deb"):
 
 class Machine:
     def __init__(self, lab, number, disk=0):
+        self.number = number
         self.name = f"n{number}"
         self.address = f"10.77.0.{number}"
         self._namespace = f"{lab.prefix}-{number}"
@@ -80,7 +82,7 @@ class Machine:
         self._cgroups = lab.cgroups
         self.write("/etc/hostname", self.name + "\n")
         self.write("/etc/machine-id", "")
-        self.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"10.77.0.{i} n{i}\n" for i in range(1, 10)))
+        self.write("/etc/hosts", HOSTS)
         self._nspawn = self._leader = None
 
     @property
@@ -112,9 +114,13 @@ class Machine:
     def wait_off(self):
         self._gone()
 
+    def has_halted(self) -> bool:
+        """Whether the machine has shut down by itself, as it does for a reboot."""
+        return self.is_on and not self._runs()
+
     def boot_again(self):
         """Boots the machine again if it has requested a reboot, as firmware would."""
-        if self.is_on and not self._runs():
+        if self.has_halted():
             self._gone()
             self.boot()
 
@@ -252,6 +258,16 @@ class Lab:
 
     def __getitem__(self, index):
         return self.machines[index]
+
+    def add(self, number: int) -> Machine:
+        """Returns a new machine, which is off and has no network yet. It replaces any machine with the same number."""
+        for previous in self.machines[number - 1:number]:
+            previous.destroy()
+            shutil.rmtree(self.folder / previous.name)
+        machine = Machine(self, number)
+        self.machines[number - 1:number] = [machine]
+        self._count = len(self.machines)
+        return machine
 
     def close(self):
         for machine in self.machines:

@@ -31,15 +31,23 @@ class Laptop:
         (self.home / "bin").mkdir()
         (self.home / "bin/ssh").write_text(f'#!/bin/sh\nexec {shutil.which("ssh")} -F {self.home}/ssh_config "$@"\n')
         (self.home / "bin/ssh").chmod(0o755)
-        (self.home / "bin/pryvd").symlink_to(lab.OUT / "new/publish/pryvd")
         (self.home / "out").mkdir()
-        (self.home / "out" / lab.package("new").name).symlink_to(lab.package("new"))
+        self.install("new")
+        self.folder = self.home
+        self.environment = {"HOME": str(self.home), "TMPDIR": str(self.home), "PATH": f"{self.home}/bin:{os.environ['PATH']}", "DOTNET_ROOT": str(lab.DOTNET)}
         (self.home / "password").write_text(PASSWORD + "\n")
         shutil.copy(lab.HERE / "notes/compose.yaml", self.home)
-        hosts = site[0].read("/etc/hosts") + "".join(f"10.77.0.1 {name}\n" for name in SITES)
+        hosts = lab.HOSTS + "".join(f"10.77.0.1 {name}\n" for name in SITES)
         (self.home / "hosts").write_text(hosts)
         for machine in site.machines:
             self._prepare(machine, hosts)
+
+    def install(self, build: str) -> None:
+        """Installs the command line of a build, and puts its package where 'make deb' would."""
+        for file in [self.home / "bin/pryvd", *self.home.glob("out/*")]:
+            file.unlink(missing_ok=True)
+        (self.home / "bin/pryvd").symlink_to(lab.OUT / build / "publish/pryvd")
+        (self.home / "out" / lab.package(build).name).symlink_to(lab.package(build))
 
     def _prepare(self, machine, hosts):
         """Does what a provider does for a rented machine, and what containers need in a test machine."""
@@ -54,10 +62,9 @@ class Laptop:
 
     def start(self, *command, **streams):
         """Starts a command in its own process group, with the laptop's network and host names."""
-        environment = {"HOME": str(self.home), "TMPDIR": str(self.home), "PATH": f"{self.home}/bin:{os.environ['PATH']}", "DOTNET_ROOT": str(lab.DOTNET)}
-        inside = ["nsenter", f"--net=/run/netns/{self._switch}", "unshare", "--mount", "sh", "-c", 'mount --bind hosts /etc/hosts && exec "$@"', "sh"]
+        inside = ["nsenter", f"--net=/run/netns/{self._switch}", "unshare", "--mount", "sh", "-c", 'mount --bind ~/hosts /etc/hosts && exec "$@"', "sh"]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT} | streams
-        process = subprocess.Popen(inside + [str(word) for word in command], cwd=self.home, env=environment, text=True, start_new_session=True, **streams)
+        process = subprocess.Popen(inside + [str(word) for word in command], cwd=self.folder, env=self.environment, text=True, start_new_session=True, **streams)
         self._processes.append(process)
         return process
 

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Creates an isolated network of namespaces on a bridge, and injects faults into it.
 #   net.sh up PREFIX N          hosts PREFIX-1…N at 10.77.0.1…N
+#   net.sh host PREFIX I        adds host I, or clears its interfaces and rules as a reboot would
 #   net.sh cut PREFIX FROM TO   drops packets from FROM to TO; the other direction still works
 #   net.sh heal PREFIX N        removes all cuts
 #   net.sh link PREFIX I up|down
@@ -13,14 +14,22 @@ up() {
   ip netns add "$prefix-sw"
   ip -n "$prefix-sw" link add br0 type bridge
   ip -n "$prefix-sw" link set br0 up
-  for i in $(seq "$1"); do
-    ip netns add "$prefix-$i"
-    ip link add "v$i" netns "$prefix-sw" type veth peer name host0 netns "$prefix-$i"
-    ip -n "$prefix-sw" link set "v$i" master br0 up
-    ip -n "$prefix-$i" addr add "10.77.0.$i/24" dev host0
-    ip -n "$prefix-$i" link set host0 up
-    ip -n "$prefix-$i" link set lo up
-    nsenter --net="/run/netns/$prefix-$i" nft -f - <<'RULES'
+  for i in $(seq "$1"); do host "$i"; done
+}
+
+host() {
+  local i=$1
+  if [ -e "/run/netns/$prefix-$i" ]; then
+    ip -n "$prefix-sw" link del "v$i"
+    ip netns del "$prefix-$i"
+  fi
+  ip netns add "$prefix-$i"
+  ip link add "v$i" netns "$prefix-sw" type veth peer name host0 address "02:77:00:00:00:$(printf %02x "$i")" netns "$prefix-$i"
+  ip -n "$prefix-sw" link set "v$i" master br0 up
+  ip -n "$prefix-$i" addr add "10.77.0.$i/24" dev host0
+  ip -n "$prefix-$i" link set host0 up
+  ip -n "$prefix-$i" link set lo up
+  nsenter --net="/run/netns/$prefix-$i" nft -f - <<'RULES'
 table inet lab {
   set deaf_to { type ipv4_addr; }
   chain input {
@@ -29,11 +38,11 @@ table inet lab {
   }
 }
 RULES
-  done
 }
 
 case $verb in
   up) up "$3" ;;
+  host) host "$3" ;;
   cut) nsenter --net="/run/netns/$prefix-$4" nft add element inet lab deaf_to "{ 10.77.0.$3 }" ;;
   heal) for i in $(seq "$3"); do nsenter --net="/run/netns/$prefix-$i" nft flush set inet lab deaf_to; done ;;
   link) ip -n "$prefix-sw" link set "v$3" "$4" ;;

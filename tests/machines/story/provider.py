@@ -1,0 +1,64 @@
+"""The hosting provider: it rents out machines that have only sshd, and controls their power and their network."""
+
+import subprocess
+
+import lab
+from story import exceptions
+
+HOST_NAME = "shop.example.com"
+
+
+class Provider:
+    def __init__(self, site: lab.Lab, ssh_key: str) -> None:
+        self._site = site
+        self._ssh_key = ssh_key
+        # The addresses of HOST_NAME in DNS.
+        self.addresses: list[str] = []
+
+    def rent(self, *numbers: int) -> list[lab.Machine]:
+        """Boots new machines, and points the shop's name at them."""
+        self.addresses = [f"10.77.0.{number}" for number in numbers]
+        return [self.install(number) for number in numbers]
+
+    def install(self, number: int) -> lab.Machine:
+        """Boots a machine with a new disk."""
+        machine = self._site.add(number)
+        # The machine's root is an overlay. Data and containers get an ordinary file system.
+        data = machine.root.parent / "data"
+        subprocess.run(["cp", "-a", machine.root / "var/lib", data], check=True)
+        subprocess.run(["mount", "--bind", data, machine.root / "var/lib"], check=True)
+        machine.write("/etc/hosts", lab.HOSTS + "".join(f"{address} {HOST_NAME}\n" for address in self.addresses))
+        machine.write("/root/.ssh/authorized_keys", self._ssh_key)
+        machine.write("/etc/containers/containers.conf", exceptions.MACHINE_ENGINE)
+        machine.write("/etc/containers/registries.conf.d/offline.conf", exceptions.MACHINE_REGISTRIES)
+        self._power_on(machine)
+        return machine
+
+    def complete_reboots(self) -> list[str]:
+        """Boots the machines that have shut down, as their firmware would, and returns their names."""
+        halted = [machine for machine in self._site.machines if machine.has_halted()]
+        for machine in halted:
+            machine.wait_off()
+            self._power_on(machine)
+        return [machine.name for machine in halted]
+
+    def pull_the_plug(self, machine: lab.Machine) -> None:
+        """The link goes down first, because otherwise the host's kernel would close the machine's connections."""
+        self._network("link", machine.number, "down")
+        machine.pull_the_plug()
+
+    def separate(self, machines: list[lab.Machine]) -> None:
+        """Drops all packets between the machines."""
+        for sender in machines:
+            for receiver in set(machines) - {sender}:
+                self._network("cut", sender.number, receiver.number)
+
+    def repair_network(self) -> None:
+        self._network("heal", len(self._site.machines))
+
+    def _power_on(self, machine: lab.Machine) -> None:
+        self._network("host", machine.number)
+        machine.boot()
+
+    def _network(self, verb: str, *arguments: object) -> None:
+        subprocess.run(["bash", lab.NET, verb, self._site.prefix, *map(str, arguments)], check=True)

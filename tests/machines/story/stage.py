@@ -1,0 +1,134 @@
+"""The surroundings of the story, and the checks that follow each of its steps."""
+
+import collections
+import contextlib
+import dataclasses
+import datetime
+import functools
+import shutil
+import subprocess
+import time
+
+import lab
+from laptop import ADDRESS, Laptop
+from story import exceptions
+from story.customer import Customer, Order
+from story.provider import Provider
+
+REPOSITORY = f"rest:http://shop:secret@{ADDRESS}:8080/"
+
+IMAGES = {
+    "python:3.11-alpine": [],
+    "redis:7": ['CMD ["redis-server", "--protected-mode", "no"]', "WORKDIR /data", "VOLUME /data", "EXPOSE 6379"],
+    "postgres:15": ['ENTRYPOINT ["entrypoint"]', 'CMD ["postgres"]', "VOLUME /var/lib/postgresql/data", "EXPOSE 5432", "STOPSIGNAL SIGINT"],
+}
+
+# Most probes log in with ssh, so frequent probes would take the CPU from the machines.
+until = functools.partial(lab.until, patience=180, pace=1)
+
+
+@dataclasses.dataclass(frozen=True)
+class Outcome:
+    """What the customer saw during a step."""
+
+    orders: list[Order]
+    # Confirmed orders, also of earlier steps, that disappeared during this step.
+    lost: list[Order]
+
+    @property
+    def failed(self) -> list[Order]:
+        return [order for order in self.orders if order.error]
+
+
+def timestamp(text: str) -> float:
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
+class Stage:
+    def __init__(self, cleanup: contextlib.ExitStack) -> None:
+        self.site = cleanup.enter_context(contextlib.closing(lab.Lab(0, tree="bare", cgroups="v2")))
+        self.laptop = cleanup.enter_context(contextlib.closing(Laptop(self.site)))
+        self.provider = Provider(self.site, (self.laptop.home / "key.pub").read_text())
+        self.machines = self.provider.rent(1, 2, 3)
+        self.authority_options = self.laptop.start_authority()
+        customer = Customer(self.provider, f"{self.site.prefix}-sw", self.laptop.home / "root.pem")
+        self.customer = cleanup.enter_context(contextlib.closing(customer))
+        self.laptop.start("rclone", "serve", "restic", "--addr", f"{ADDRESS}:8080", "--user", "shop", "--pass", "secret", "backups", stdout=subprocess.DEVNULL)
+        self.project = shutil.copytree(lab.REPO / "examples/shop", self.laptop.home / "shop")
+        (self.project / ".env").write_text("DB_PASSWORD=correct-horse\n")
+        self._install_engine()
+        self._counted = 0
+        self._lost: set[Order] = set()
+
+    def _install_engine(self) -> None:
+        podman = self.laptop.home / "bin/podman"
+        podman.write_text(f"#!/bin/sh\n{exceptions.LAPTOP_ENGINE.format(podman=shutil.which('podman'))}\n")
+        podman.chmod(0o755)
+        self.laptop.environment["PRYVD_LOCAL_ENGINE"] = "podman"
+        for image, settings in IMAGES.items():
+            changes = [f"--change={setting}" for setting in ["ENV PATH=/usr/bin:/bin", *settings]]
+            self.laptop.run("podman", "import", "-q", *changes, lab.OUT / f"images/{image.split(':')[0]}.tar", f"docker.io/library/{image}")
+
+    def logins(self) -> list[str]:
+        return [f"root@{machine.name}" for machine in self.machines]
+
+    def database(self) -> dict:
+        """The instance that has the volumes."""
+        return self.laptop.json("component", "show", "shop")["component"]["instances"][0]
+
+    def sql(self, statement: str) -> str:
+        return self.laptop.pryvd("exec", "shop/db", "--", "psql", "-U", "shop", "-Atc", statement).strip()
+
+    def wait_for_standby(self) -> None:
+        """Waits for a standby that is newer than this call."""
+        now = time.time()
+
+        def is_synced() -> bool:
+            moment = (self.database()["standby"] or {}).get("moment")
+            return bool(moment) and timestamp(moment) >= now
+
+        until("the standby is synced", is_synced)
+
+    def wait_until_served(self, patience: float = 180) -> list[dict]:
+        """Returns the shop's answer on each running machine."""
+        return until("every machine serves the shop", lambda: [self.customer.look(machine.address) for machine in self.machines if machine.is_on], patience=patience)
+
+    def wait_until_healthy(self) -> None:
+        def is_healthy() -> bool:
+            off = {machine.name for machine in self.machines if not machine.is_on}
+            instances = [instance for component in self.laptop.json("component", "list")["components"] for instance in component["instances"]]
+            missing = [f"{instance['id']} {instance['missing']}" for instance in instances if instance["missing"] and instance["node"] not in off]
+            if missing:
+                raise lab.Failed("; ".join(missing))
+            return True
+
+        until("all instances are healthy", is_healthy)
+
+    def finish_step(self) -> Outcome:
+        """Waits until the whole shop works, and compares the customer's orders with the database."""
+        self.wait_until_healthy()
+        known = {row["item"] for row in self.wait_until_served()[-1]["orders"]}
+        until("the worker completes a new order", lambda: any(row["done"] and row["item"] not in known for row in self.wait_until_served()[0]["orders"]))
+        orders = self.customer.orders()
+        stored = collections.Counter(row["item"] for row in self.wait_until_served()[0]["orders"])
+        repeated = [item for item, count in stored.items() if count > 1]
+        assert not repeated, f"orders were stored twice: {repeated}"
+        lost = [order for order in orders if not order.error and order.item not in stored and order not in self._lost]
+        outcome = Outcome(orders[self._counted:], lost)
+        self._counted = len(orders)
+        self._lost.update(lost)
+        return outcome
+
+    def save_evidence(self) -> None:
+        """Saves the journals of the machines, and the cluster's own account of what happened."""
+        folder = lab.OUT / "story-logs"
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir()
+        for machine in self.site.machines:
+            with open(folder / f"{machine.name}.log", "w") as file:
+                subprocess.run(["journalctl", "-D", machine.root / "var/log/journal", "-o", "short-precise"], stdout=file)
+        failed = [f"{datetime.datetime.fromtimestamp(order.sent)} {order.error}\n" for order in self.customer.orders() if order.error]
+        (folder / "failed-orders.log").write_text("".join(failed))
+        commands = "pryvd status; pryvd component list; pryvd component show shop; pryvd event list"
+        print(self.laptop.run("sh", "-c", f"({commands}) 2>&1; pryvd logs shop -t >{folder}/shop.log 2>&1; true"))
+        print(f"The logs are in {folder}.", flush=True)

@@ -1,0 +1,206 @@
+"""The README's installation runs examples/shop through its bad days, while a customer orders.
+
+The operator types commands from the manual on a laptop. story/exceptions.py lists what differs from a real installation.
+STEPS="deploy reboots" runs only these steps after the first day, and TRANSCRIPT=1 prints each command with its output.
+"""
+
+import concurrent.futures
+import contextlib
+import dataclasses
+import datetime
+import os
+import time
+from collections.abc import Callable
+
+from on_machines import OnMachines, seconds_since
+from story.customer import INTERVAL, longest_outage
+from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
+
+STEPS = ["upgrade", "deploy", "rehearsal", "network_outage", "reboots", "dropped_table", "pulled_plug", "replacement", "loss_of_all_machines"]
+
+# All times are in seconds.
+NETWORK_OUTAGE = 12
+FAILOVER_DELAY = 120
+# The time in which the shop's five containers must stop and start on a busy host.
+RESTART = 45
+
+
+@dataclasses.dataclass(frozen=True)
+class Allowed:
+    """The harm that a step may do to the customer. By default, no request fails and no order is lost."""
+
+    # The number of failed requests, as the time in which the customer sends that many.
+    failures_for: float = 0
+    # Orders that were placed in this interval may be lost.
+    lost_between: tuple[float, float] = (0, 0)
+
+
+class Story(OnMachines):
+    MEASURES = True
+
+    def test_the_shop_survives_its_bad_days(self) -> None:
+        self.steps = os.environ.get("STEPS", "").split() or STEPS
+        self.assertLessEqual(set(self.steps), set(STEPS), "STEPS names an unknown step")
+        with contextlib.ExitStack() as cleanup:
+            self.stage = Stage(cleanup)
+            self.laptop = self.stage.laptop
+            try:
+                violations = [text for name in ["first_day", *self.steps] for text in self.play(getattr(self, name))]
+                self.assertFalse(violations, "\n".join(violations))
+            except Exception:
+                self.stage.save_evidence()
+                raise
+
+    def play(self, step: Callable[[], Allowed]) -> list[str]:
+        """Runs a step and returns the harm that was not allowed. Such harm does not keep later steps from running."""
+        start = time.monotonic()
+        allowed = step()
+        outcome = self.stage.finish_step()
+        self.measured(step.__name__, f"{seconds_since(start):.0f} s, {len(outcome.orders)} requests, {len(outcome.failed)} failed, "
+                                     f"longest outage {longest_outage(outcome.orders):.0f} s, {len(outcome.lost)} orders lost")
+        crashes = [line for machine in self.stage.machines if machine.is_on for line in machine.fatal_lines("pryvd*")]
+        return [f"{step.__name__}: {text}" for text in violations_of(allowed, outcome) + crashes]
+
+    def first_day(self) -> Allowed:
+        self.laptop.install("released" if "upgrade" in self.steps else "new")
+        self.laptop.pryvd("cluster", "create", "prod", *self.stage.logins(), "--yes")
+        self.laptop.pryvd("https", "enable", "ops@example.com", *self.stage.authority_options, "--yes")
+        self.laptop.folder = self.stage.project
+        self.apply()
+        self.laptop.pryvd("backup", "setup", REPOSITORY)
+        self.stage.wait_until_served()
+        self.stage.customer.start()
+        return Allowed()
+
+    def upgrade(self) -> Allowed:
+        started = self.database_start()
+        self.laptop.install("new")
+        self.laptop.folder = self.laptop.home
+        self.laptop.interrupt(["cluster", "upgrade", "--yes"], ": runs ")
+        result = self.laptop.json("cluster", "upgrade", "--yes")
+        self.assertEqual(2, len(result["upgraded"]))
+        self.laptop.pryvd("snapshot", "inspect", result["snapshot"])
+        self.laptop.folder = self.stage.project
+        version = self.laptop.json("version")["version"]
+        self.assertEqual([version] * 3, [node["version"] for node in self.laptop.json("node", "list")["nodes"]])
+        self.assertEqual(started, self.database_start(), "the database restarted")
+        return Allowed()
+
+    def deploy(self) -> Allowed:
+        """Deploys a version with a migration, and then a version that crashes."""
+        web = self.stage.project / "app/web.py"
+        good = web.read_text().replace('VERSION = "1"', 'VERSION = "2"')
+        web.write_text(good)
+        (self.stage.project / "app/migrations/002.sql").write_text("alter table orders add column note text;")
+        self.apply()
+        self.assertIn("note", self.columns())
+        web.write_text("import a_missing_module\n" + good)
+        self.assertIn("a_missing_module", self.apply(code=1))
+        web.write_text(good)
+        self.assertEqual({"2"}, {answer["version"] for answer in self.stage.wait_until_served()})
+        return Allowed()
+
+    def rehearsal(self) -> Allowed:
+        """The first migration fails only on a table that has rows."""
+        migration = self.stage.project / "app/migrations/003.sql"
+        migration.write_text("alter table orders add column price int not null;")
+        failure = self.apply("--rehearse", code=1)
+        self.assertIn("contains null values", failure)
+        self.assertNotIn("pryvd logs shop-rehearsal", failure)
+        migration.write_text("alter table orders add column price int not null default 0;")
+        self.apply("--rehearse")
+        migration.unlink()
+        self.assertNotIn("price", self.columns())
+        self.assertNotIn("rehearsal", self.laptop.pryvd("component", "list"))
+        return Allowed()
+
+    def network_outage(self) -> Allowed:
+        started = self.database_start()
+        self.stage.provider.separate(self.stage.machines)
+        time.sleep(NETWORK_OUTAGE)  # This is the duration of the fault, not a wait for a condition.
+        self.stage.provider.repair_network()
+        self.stage.wait_until_healthy()
+        self.assertEqual(started, self.database_start(), "the database restarted")
+        return Allowed(failures_for=NETWORK_OUTAGE + RESTART)
+
+    def reboots(self) -> Allowed:
+        self.stage.wait_for_standby()
+        rebooted = []
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            roll = pool.submit(self.laptop.pryvd, "node", "roll", "--reboot", "--yes")
+            while concurrent.futures.wait([roll], timeout=0.2).not_done:
+                rebooted += self.stage.provider.complete_reboots()
+            roll.result()
+        self.assertCountEqual([machine.name for machine in self.stage.machines], rebooted)
+        return Allowed(failures_for=3 * RESTART)
+
+    def dropped_table(self) -> Allowed:
+        saved = self.back_up()
+        before = datetime.datetime.now().strftime("%F %T")
+        self.stage.sql("drop table orders")
+        dropped = time.time()
+        self.laptop.pryvd("component", "restore", "shop", "--at", before, "--yes")
+        return Allowed(failures_for=2 * RESTART, lost_between=(saved, dropped))
+
+    def pulled_plug(self) -> Allowed:
+        self.stage.wait_for_standby()
+        database = self.stage.database()
+        synced = timestamp(database["standby"]["moment"])
+        machine, = (machine for machine in self.stage.machines if machine.name == database["node"])
+        self.stage.provider.pull_the_plug(machine)
+        pulled = time.time()
+        self.stage.wait_until_served(patience=FAILOVER_DELAY + 180)
+        self.assertEqual(database["standby"]["node"], self.stage.database()["node"])
+        until("status reports the lost writes", lambda: any(alert["data_loss"] for alert in self.laptop.json("status")["alerts"]))
+        return Allowed(failures_for=FAILOVER_DELAY + RESTART, lost_between=(synced, pulled))
+
+    def replacement(self) -> Allowed:
+        """Follows pulled_plug. The command runs in the project's folder, which has no package."""
+        lost, = (machine for machine in self.stage.machines if not machine.is_on)
+        self.stage.machines[self.stage.machines.index(lost)] = self.stage.provider.install(lost.number)
+        self.laptop.pryvd("node", "add", f"root@{lost.name}", "--yes")
+        self.wait_for_voters()
+        return Allowed()
+
+    def loss_of_all_machines(self) -> Allowed:
+        """The new machines have other names and addresses. The operator never copied the backup key."""
+        saved = self.back_up()
+        for machine in self.stage.machines:
+            self.stage.provider.pull_the_plug(machine)
+        lost = time.time()
+        self.stage.machines = self.stage.provider.rent(4, 5, 6)
+        self.laptop.pryvd("cluster", "restore", "prod", *self.stage.logins(), "--yes")
+        restored = time.time()
+        self.wait_for_voters()
+        self.stage.wait_for_standby()
+        self.back_up()
+        return Allowed(failures_for=restored - lost + RESTART, lost_between=(saved, lost))
+
+    def apply(self, *options: str, code: int = 0) -> str:
+        return self.laptop.pryvd("component", "apply", "compose.yaml", *options, "--yes", code=code)
+
+    def back_up(self) -> float:
+        """Stands in for the nightly backup. Returns a time before which all orders are saved."""
+        start = time.time()
+        self.laptop.pryvd("backup", "create")
+        return start
+
+    def database_start(self) -> str:
+        return self.stage.sql("select pg_postmaster_start_time()")
+
+    def columns(self) -> list[str]:
+        return self.stage.sql("select column_name from information_schema.columns where table_name = 'orders'").split()
+
+    def wait_for_voters(self) -> None:
+        wanted = sorted((machine.name, "voter") for machine in self.stage.machines)
+        until("all machines vote", lambda: wanted == sorted((member["name"], member["role"]) for member in self.laptop.json("status")["members"]))
+
+
+def violations_of(allowed: Allowed, outcome: Outcome) -> list[str]:
+    found = []
+    if (downtime := len(outcome.failed) * INTERVAL) > allowed.failures_for:
+        found.append(f"requests failed for {downtime} s, and {allowed.failures_for:.0f} s are allowed; the first: {outcome.failed[0]}")
+    start, end = allowed.lost_between
+    if lost := [order for order in outcome.lost if order.answered < start or order.sent > end]:
+        found.append(f"{len(lost)} orders are lost that should be safe; the first: {lost[0]}")
+    return found
