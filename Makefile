@@ -7,7 +7,11 @@ OUT = out
 TO = publish
 MACHINES = out/machines
 NUMBERS ?= $(abspath $(MACHINES))/numbers
-RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
+HOST_RUNTIME = $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
+RUNTIME ?= $(HOST_RUNTIME)
+TOOLCHAIN = $(if $(filter $(HOST_RUNTIME),$(RUNTIME)),,$(if $(filter %-arm64,$(RUNTIME)),aarch64,x86_64)-linux-gnu-)
+# The analyzers double the build time, so outside CI they run only in 'make build'.
+WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 
 .PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
@@ -45,20 +49,25 @@ picture: dev-parts
 install: publish
 	packaging/install.sh $(OUT)/publish/pryvd $(or $(PREFIX),/usr/local) $(DESTDIR)
 
-# Builds $(OUT)/publish/pryvd, the self-contained executable that the packages ship and the benchmark measures.
-# Stale ReadyToRun images from a build with other options would make the program abort, so they are deleted first.
-# The analyzers are left to 'make build'.
+# Builds $(OUT)/publish/pryvd, the native program that the packages ship and the benchmark measures, and its symbols in pryvd.dbg.
+# MANAGED=1 builds a larger and slower program that needs no linker and runs with glibc 2.28.
 publish:
-	rm -rf src/pryvd/obj/Release/net10.0/$(RUNTIME)/R2R
-	dotnet publish src/pryvd --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) -p:RunAnalyzers=false \
-	  -p:Version=$$(packaging/version.sh program) -p:IncludeSourceRevisionInInformationalVersion=false -p:ContinuousIntegrationBuild=true $(PUBLISH)
+	@[ -n "$(MANAGED)" ] || command -v $(TOOLCHAIN)gcc >/dev/null || { echo "The linker $(TOOLCHAIN)gcc is missing:" \
+	  "'apt-get install $(if $(TOOLCHAIN),crossbuild-essential-$(subst x64,amd64,$(RUNTIME:linux-%=%)),build-essential)'." \
+	  "Or add MANAGED=1 for a slower program that needs no linker." >&2; exit 1; }
+	@echo "Compiling pryvd for $(RUNTIME). This takes up to ten minutes on two cores."
+	dotnet publish src/pryvd --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) $(WITHOUT_ANALYZERS) \
+	  -p:ProgramVersion=$$(packaging/version.sh program) -p:ContinuousIntegrationBuild=true $(PUBLISH) \
+	  $(if $(MANAGED),-p:Managed=true,-p:CppCompilerAndLinker=$(TOOLCHAIN)gcc -p:ObjCopyName=$(TOOLCHAIN)objcopy)
 
 # Builds only the client, $(OUT)/client/RUNTIME/pryvd, as a self-contained executable for machines that cannot run the daemon.
 # make client RUNTIME=osx-arm64, or osx-x64, win-x64, win-arm64, linux-x64, linux-arm64
 client: TO = client/$(RUNTIME)
+client: MANAGED = 1
 client: publish
 
 # Builds $(OUT)/pryvd_VERSION_ARCH.deb and $(OUT)/pryvd-VERSION.ARCH.rpm from the same staged tree.
+# make deb RUNTIME=linux-arm64 builds for another architecture.
 deb: dpkg-deb publish
 	packaging/deb/build.sh $(OUT)/publish/pryvd $(OUT)
 
@@ -72,13 +81,13 @@ dpkg-deb:
 rpmbuild:
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'apt-get install rpm' or 'dnf install rpm-build'" >&2; exit 1; }
 
-# Builds an old and a new version of both packages for the tests below. The old version skips ahead-of-time compilation, which
-# takes a minute. MADE=1 reuses existing packages.
+# Builds an old and a new version of both packages for the tests below. The old version is a managed build, which
+# saves minutes. MADE=1 reuses existing packages.
 packages:
 ifndef MADE
 	sh tests/machines/install.sh
 	rm -rf $(MACHINES)/old $(MACHINES)/new
-	PRYVD_VERSION=0.0.9 $(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/old PUBLISH="-p:PublishReadyToRun=false -p:PublishReadyToRunComposite=false -p:TieredCompilationQuickJit=true"
+	PRYVD_VERSION=0.0.9 $(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/old MANAGED=1 PUBLISH=-p:PublishReadyToRun=false
 	$(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/new
 endif
 
@@ -134,9 +143,8 @@ needs:
 	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then bash tests/install-clients.sh && bash tests/install-lab.sh; \
 	else echo "Not running as root on Debian: tests that need missing third-party programs will be skipped."; fi
 
-# Runs the quick unit, property and simulator tests, and one end-to-end test with three real daemons. The analyzers double
-# the build time, so outside CI they run only in 'make build'.
-test: BUILD = $(if $(CI),,-p:RunAnalyzers=false)
+# Runs the quick unit, property and simulator tests, and one end-to-end test with three real daemons.
+test: BUILD = $(WITHOUT_ANALYZERS)
 test: build
 	bash tests/run.sh $(CONFIGURATION) quick
 

@@ -6,6 +6,13 @@ binary=$1 stage=$2
 here=$(cd "$(dirname "$0")" && pwd)
 common=$here/common
 
+# A program for another architecture cannot run here, so a development build of the same sources stands in for it.
+generator=$binary
+if [ "$("$here/requires.sh" "$binary" rpm-arch)" != "$(uname -m)" ]; then
+  dotnet build "$here/../src/pryvd" --nologo -v quiet -c Release -p:RunAnalyzers=false -p:ContinuousIntegrationBuild=true
+  generator=$here/../src/pryvd/bin/Release/net10.0/pryvd
+fi
+
 rm -rf "$stage"
 umask 022
 put() { install -D -m "$1" "$2" "$stage$3"; }
@@ -13,7 +20,7 @@ print() {
   mkdir -p "$(dirname "$stage$1")"
   target=$stage$1
   shift
-  "$binary" "$@" >"$target"
+  "$generator" "$@" >"$target"
 }
 
 put 755 "$binary" /usr/bin/pryvd

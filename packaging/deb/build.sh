@@ -7,7 +7,8 @@ common=$here/../common
 version=$("$here/../version.sh" deb)-1
 SOURCE_DATE_EPOCH=$("$here/../version.sh" epoch)
 export SOURCE_DATE_EPOCH
-arch=$(dpkg --print-architecture)
+arch=$("$here/../requires.sh" "$binary" deb-arch)
+glibc=$("$here/../requires.sh" "$binary" glibc)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
@@ -24,7 +25,7 @@ gzip -9n "$doc/changelog.Debian"
 install -m 755 "$here/postinst" "$here/prerm" "$here/postrm" "$root/DEBIAN/"
 echo /etc/pryvd/pryvd.yaml >"$root/DEBIAN/conffiles"
 size=$(du -sk --apparent-size --exclude=DEBIAN "$root" | cut -f1)
-sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@SIZE@/$size/" "$here/control" >"$root/DEBIAN/control"
+sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@GLIBC@/$glibc/" -e "s/@SIZE@/$size/" "$here/control" >"$root/DEBIAN/control"
 (cd "$root" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 chmod 644 "$root/DEBIAN/control" "$root/DEBIAN/conffiles" "$root/DEBIAN/md5sums"
 find "$root" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +

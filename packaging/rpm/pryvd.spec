@@ -1,7 +1,6 @@
-# Built by build.sh, which defines pryvd_version, pryvd_stage and pryvd_date.
+# Built by build.sh, which defines pryvd_version, pryvd_glibc, pryvd_stage and pryvd_date.
 
-# The program is one file that includes the .NET runtime. strip would remove the assemblies after the ELF image, and there are no
-# debug symbols to extract.
+# The native program is already stripped. In a managed build, strip would remove the assemblies after the ELF image.
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
@@ -24,7 +23,7 @@ Requires: libsqlite3.so.0()(64bit)
 # Fedora and openSUSE use different package names.
 Requires: (sqlite-libs >= 3.28 or libsqlite3-0 >= 3.28)
 Requires: libssl.so.3()(64bit)
-Requires: libc.so.6(GLIBC_2.28)(64bit)
+Requires: libc.so.6(GLIBC_%{pryvd_glibc})(64bit)
 Recommends: dbus
 Recommends: restic
 Recommends: tzdata

@@ -148,7 +148,7 @@ public static class GuardProcess
     }
 
     /// <summary>The release of this program.</summary>
-    public static string Release => typeof(GuardProcess).Assembly.GetName().Version?.ToString(3) ?? "";
+    public static string Release => Hosting.ProgramVersion.Release;
 
     private static string Reason(FenceCause cause) =>
         cause == FenceCause.Lease ? "its lease expired" : "the process did not stop within its grace period";

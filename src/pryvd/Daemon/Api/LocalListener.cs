@@ -1,8 +1,10 @@
 using Grpc.AspNetCore.Server;
 using Grpc.HealthCheck;
+using Grpc.Reflection;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Images;
@@ -40,7 +42,8 @@ internal static class LocalListener
                 kestrel.ListenUnixSocket(socket.Path, listen => listen.Use(connectionMiddleware))
             )
             .UseSockets(sockets => sockets.CreateBoundListenSocket = _ => socket.Bind());
-        builder.Services.AddGrpcReflection();
+        builder.Services.AddSingleton(services => new ReflectionServiceImpl(Descriptors(services)));
+        builder.Services.AddSingleton(services => new ReflectionV1ServiceImpl(Descriptors(services)));
         builder.Services.Configure<GrpcServiceOptions>(options =>
         {
             options.Interceptors.Add<AuditLog>();
@@ -63,7 +66,13 @@ internal static class LocalListener
         app.MapGrpcService<StreamRelay>();
         StateServices.Map(app);
         app.MapGrpcService<HealthServiceImpl>();
-        app.MapGrpcReflectionService();
+        app.MapGrpcService<ReflectionServiceImpl>();
+        app.MapGrpcService<ReflectionV1ServiceImpl>();
         return app;
     }
+
+    private static IEnumerable<Google.Protobuf.Reflection.ServiceDescriptor> Descriptors(IServiceProvider services) =>
+        GeneratedService
+            .FindAll(services.GetRequiredService<EndpointDataSource>().Endpoints)
+            .Select(service => service.Descriptor);
 }

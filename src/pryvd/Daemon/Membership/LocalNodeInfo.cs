@@ -9,10 +9,7 @@ namespace Pryvd.Membership;
 internal static class LocalNodeInfo
 {
     /// <summary>The version of this build.</summary>
-    public static string Version { get; } =
-        typeof(LocalNodeInfo).Assembly.GetName().Version is { } version
-            ? $"{version.Major}.{version.Minor}.{version.Build}"
-            : "0.0.0";
+    public static string Version => Hosting.ProgramVersion.Release;
 
     /// <summary>Builds the record of this node. The id and certificate may still be missing.</summary>
     public static NodeRecord CreateRecord(NodeHost host, string nodeId, string member, string group, IssuedCertificate? issued)

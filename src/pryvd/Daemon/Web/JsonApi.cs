@@ -1,7 +1,5 @@
-using System.Reflection;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -36,37 +34,16 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         var services = grpc.Services;
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         var methods = new Dictionary<string, JsonMethod>(StringComparer.Ordinal);
+        var endpoints = ((IEndpointRouteBuilder)grpc).DataSources.SelectMany(source => source.Endpoints);
+        var (audit, errors) = (services.GetRequiredService<AuditLog>(), services.GetRequiredService<CallErrors>());
         foreach (
-            var type in ((IEndpointRouteBuilder)grpc)
-                .DataSources.SelectMany(source => source.Endpoints)
-                .Select(endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.ServiceType)
-                .OfType<Type>()
-                .Distinct()
+            var service in GeneratedService.FindAll(endpoints).Where(service => service.Descriptor.File.Package == PublicPackage)
         )
         {
-            var generated = type.GetCustomAttribute<BindServiceMethodAttribute>()!;
-            if (
-                generated.BindType.GetProperty("Descriptor")?.GetValue(null) is Google.Protobuf.Reflection.ServiceDescriptor
-                {
-                    File.Package: PublicPackage
-                } descriptor
-            )
-            {
-                var binder = new JsonServiceBinder(
-                    descriptor,
-                    methods,
-                    services.GetRequiredService<AuditLog>(),
-                    services.GetRequiredService<CallErrors>(),
-                    stopping
-                );
-                generated
-                    .BindType.GetMethods()
-                    .Single(method => method.Name == generated.BindMethodName && method.GetParameters().Length == 2)
-                    .Invoke(null, [binder, services.GetRequiredService(type)]);
-            }
+            service.Bind(new JsonServiceBinder(service.Descriptor, methods, audit, errors, stopping), services);
         }
 
-        return new JsonApi(methods, services.GetRequiredService<AuditLog>());
+        return new JsonApi(methods, audit);
     }
 
     /// <summary>An OpenAPI document of all methods.</summary>

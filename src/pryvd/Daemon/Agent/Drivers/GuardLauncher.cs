@@ -18,14 +18,13 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     private const string RuntimeVariable = "DOTNET_ROOT";
     private static readonly string[] _setsid = ["/usr/bin/setsid", "/bin/setsid"];
 
-    // .NET runtime settings that reduce the memory use of the guard process: one small heap, no background GC thread, no
-    // recompilation.
+    // .NET runtime settings that reduce the memory use of the guard process: one small heap and no background GC thread. The
+    // sizes are hexadecimal. The native runtime ignores a size that starts with 0x.
     private static readonly string[] _lowMemorySettings =
     [
         "DOTNET_gcConcurrent=0",
-        "DOTNET_TieredPGO=0",
-        "DOTNET_GCHeapHardLimit=0x8000000",
-        "DOTNET_GCgen0size=0x80000",
+        "DOTNET_GCHeapHardLimit=8000000",
+        "DOTNET_GCgen0size=80000",
     ];
 
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fluid;
 using Fluid.Values;
@@ -16,7 +17,7 @@ internal static partial class TemplateRenderer
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Longer timeout for the first render, which includes JIT compilation of the template library. Compilation is slow on a
+    /// Longer timeout for the first render, during which a managed build compiles the template library. That is slow on a
     /// small machine during startup.
     /// </summary>
     private static readonly TimeSpan FirstRenderTimeout = TimeSpan.FromSeconds(20);
@@ -36,6 +37,7 @@ internal static partial class TemplateRenderer
             .WithMaxOutputSize(MaxCharacters)
             .WithMaxCollectionSize(MaxItems)
             .WithMaxRecursion(MaxRecursion)
+            .WithJsonSerializerOptions(new JsonSerializerOptions { TypeInfoResolver = new TemplateJson() })
             .Build()
     );
 
