@@ -13,11 +13,11 @@ TOOLCHAIN = $(if $(filter $(HOST_RUNTIME),$(RUNTIME)),,$(if $(filter %-arm64,$(R
 # The analyzers double the build time, so outside CI they run only in 'make build'.
 WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 
-.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
-# Formats all C# files. CI runs 'make lint', which fails on a file that is not formatted.
+# Formats all C# files. CI runs 'make lint', which fails on a file that is not formatted, and checks scripts.
 # The folders are listed because CSharpier would follow the symbolic links in the machine trees below out/ and never finish.
 format:
 	dotnet tool restore >/dev/null
@@ -26,6 +26,7 @@ format:
 lint:
 	dotnet tool restore >/dev/null
 	dotnet csharpier check src tests examples
+	tests/lint.sh
 
 build:
 	dotnet build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION) $(BUILD)
@@ -95,13 +96,24 @@ endif
 packages-test: packages
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_packages
 
+# The main test: the README's installation runs a shop through its bad days, on booted machines. Requires root.
+# make e2e ONLY=story STEPS="deploy reboots"
+e2e-story:
+ifndef MADE
+	sh tests/machines/install.sh
+	rm -rf $(MACHINES)/new
+	$(MAKE) --no-print-directory deb OUT=$(MACHINES)/new
+endif
+	bash tests/machines/story/prepare.sh $(MACHINES)
+	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_story
+
 # Tests on booted machines with systemd as PID 1: installation, adding nodes, upgrade, power loss, purge, and the commands in the
 # manual. Requires root and installs its dependencies.
 # make e2e ONLY=machines CLASS=Upgrading
 e2e-machines: packages $(if $(MADE),,build)
 	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
 	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_machines$(addprefix .,$(ONLY))
+	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) $(or $(addprefix test_machines.,$(ONLY)),test_machines)
 
 # Fills the disks of booted machines with service data, logs, backups, temporary files and small files while clients write.
 # Requires root.
@@ -169,7 +181,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies story,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -37,6 +37,7 @@ TREES = Job(
     bash tests/machines/machine.sh tree "$machines/tree"
     bash tests/machines/bare.sh "$machines/tree" "$machines/bare"
     bash tests/machines/networked.sh "$machines/tree" "$machines/networked"
+    bash tests/machines/story/prepare.sh "$machines"
     """,
 )
 
@@ -168,7 +169,7 @@ def main():
     os.chdir(schedule.ROOT)
     os.environ.update(CONFIGURATION=CONFIGURATION, RESULTS=str(RESULTS), PRYVD_REQUIRE_ALL="1", UseSharedCompilation="true")
     os.environ.setdefault("SIM_SEEDS", "250")
-    for variable in ("TEST_SECONDS", "TEST_PART", "SIM_MUTATIONS"):
+    for variable in ("TEST_SECONDS", "TEST_MACHINES", "SIM_MUTATIONS"):
         os.environ.pop(variable, None)
     if not os.environ.get("RESUME"):
         shutil.rmtree(RESULTS, ignore_errors=True)

@@ -4,6 +4,7 @@
 # The daemons use fixed addresses and spend much time waiting. If root can create network namespaces, two groups of tests therefore
 # run in parallel (or TEST_JOBS groups), each in its own namespace. They use the published program, which starts faster. The package
 # and machine tests then run too. TEST_SECONDS limits the total duration of the groups; schedule.py describes which are selected.
+# TEST_MACHINES selects classes of machines/test_machines.py.
 set -uo pipefail
 failed=0
 if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null || ! unshare --net true; then
@@ -13,9 +14,16 @@ fi
 
 sh tests/machines/install.sh
 machines=$PWD/out/machines
-(bash tests/machines/machine.sh tree "$machines/tree" && bash tests/machines/bare.sh "$machines/tree" "$machines/bare") & tree=$!
+bash tests/machines/story/prepare.sh "$machines" & prepared=$!
 make --no-print-directory packages || failed=1
-wait $tree || failed=1
+story=e2e-story
+wait $prepared
+case $? in
+  # The upgrade tests use the build of the previous release that the story needs anyway.
+  0) install -D "$machines/released/publish/pryvd" out/releases/0.5/pryvd ;;
+  2) echo "The story is skipped."; story= ;;
+  *) failed=1 ;;
+esac
 export PRYVD_PROGRAM=$machines/new/publish/pryvd
 
 groups=$(python3 tests/schedule.py "tests/EndToEnd/bin/$configuration/net10.0/EndToEnd.dll" ${TEST_SECONDS:+"$TEST_SECONDS"}) || exit 1
@@ -45,5 +53,5 @@ run_groups() {
 }
 sed '/ alone$/d' <<<"$groups" | run_groups "${TEST_JOBS:-2}" || failed=1
 sed '/ alone$/!d' <<<"$groups" | run_groups 1 || failed=1
-make --no-print-directory -k packages-test e2e-machines MADE=1 NUMBERS="$results" || failed=1
+make --no-print-directory -k packages-test e2e-machines $story MADE=1 ONLY="${TEST_MACHINES:-}" NUMBERS="$results" || failed=1
 exit $failed

@@ -2,17 +2,15 @@
 The line of a group that must not run beside another one ends in the word 'alone'.
 
 Without SECONDS all groups are selected. Otherwise groups are taken in this order until their durations add up to SECONDS:
-1. an upgrade from the previous release and a database failover
-2. classes whose own file changed, with their long tests, the most recent change first
+1. a fixed set: an upgrade from the previous release, a database failover, and the tests of the native program
+2. classes whose own file changed, with their long tests
 3. classes that cover a changed folder, according to EndToEnd/schedule.txt
-4. all other groups, including the long tests
-Within 3 and 4 the order depends on the day of the last commit, so that every group gets its turn.
+Within 2 and 3 the shortest groups come first.
 
 TEST_BASE names the commit that changes are compared with. The default is the point where the branch left origin/main. On main
 itself, the commits of the last twelve hours count as the change.
 """
 
-import hashlib
 import os
 import pathlib
 import re
@@ -46,7 +44,7 @@ class Group:
 
 
 UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.5", 100)
-DATABASE_FAILOVER = "EndToEnd.Components.ReplicaTests"
+FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests")
 
 
 def git(*arguments):
@@ -56,20 +54,12 @@ def git(*arguments):
 
 
 def changed_files():
-    """Returns the time of the last change of each changed file."""
     base = os.environ.get("TEST_BASE") or git("merge-base", "HEAD", "origin/main")
     if base and base != git("rev-parse", "HEAD"):
         commits = f"{base}..HEAD"
     else:
         commits = f"--since=@{int(git('log', '-1', '--format=%ct') or RECENT_SECONDS) - RECENT_SECONDS}"
-    times = {}
-    time = 0
-    for line in git("log", commits, "--name-only", "--format=@%ct").splitlines():
-        if line.startswith("@"):
-            time = int(line[1:])
-        elif line:
-            times.setdefault(line, time)
-    return times
+    return set(git("log", commits, "--name-only", "--format=").splitlines())
 
 
 def find_folders(name: str) -> list[str]:
@@ -117,21 +107,13 @@ def list_groups(assembly):
 
 def select(groups, budget):
     changed = changed_files()
-    day = git("log", "-1", "--format=%cs")
-
-    def priority(group):
-        rotation = hashlib.sha256(f"{day} {group.name}".encode()).hexdigest()
-        if group.file in changed:
-            return (0, -changed[group.file], rotation)
-        is_affected = any(file.startswith(group.folders) for file in changed)
-        return (1 if is_affected else 2, 0, rotation)
-
-    selected = [UPGRADE] + [group for group in groups if group.name == DATABASE_FAILOVER]
-    for group in sorted(groups, key=priority):
+    affected = [group for group in groups if group.file in changed or any(file.startswith(group.folders) for file in changed)]
+    selected = [UPGRADE] + [group for group in groups if group.name in FIXED]
+    for group in sorted(affected, key=lambda group: (group.file not in changed, group.cost, group.name)):
         if group not in selected and sum(other.cost for other in selected) + group.cost <= budget:
             selected.append(group)
 
-    left_out = [group.name.split(".")[-1] for group in groups if group not in selected and priority(group)[0] < 2]
+    left_out = [group.name.split(".")[-1] for group in affected if group not in selected]
     if left_out:
         print("The change can also break these groups, which do not fit into the time:", *left_out, file=sys.stderr)
         print("Run them with 'make e2e ONLY=CLASS' or 'make test-all'.", file=sys.stderr)

@@ -1,16 +1,12 @@
 """run.py FOLDER MODULE...: runs the tests and writes their counts to FOLDER for tests/totals.py. MODULE may end in .Class.test.
-TEST_PART=1/2 selects every second class of those that boot machines.
 run.py --list: prints all classes. The line of a class that must run alone ends in the word 'alone'."""
 
 import io
 import json
 import multiprocessing
-import os
 import pathlib
 import sys
 import unittest
-
-from on_machines import OnMachines
 
 
 def classes_of(names):
@@ -23,10 +19,7 @@ def classes_of(names):
                 suites.append(test)
             else:
                 found.setdefault(type(test), []).append(test)
-    part, parts = map(int, os.environ.get("TEST_PART", "1/1").split("/"))
-    machines = [kind for kind in sorted(found, key=lambda kind: kind.__name__) if issubclass(kind, OnMachines)]
-    left_out = {kind for number, kind in enumerate(machines, 1) if number % parts != part % parts}
-    return [[tests for kind, tests in found.items() if kind not in left_out and getattr(kind, "MEASURES", False) == measures] for measures in (False, True)]
+    return [[tests for kind, tests in found.items() if getattr(kind, "MEASURES", False) == measures] for measures in (False, True)]
 
 
 def run(tests):
