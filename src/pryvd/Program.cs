@@ -1,5 +1,6 @@
 using Pryvd;
 using Pryvd.Agent.Storage;
+using Pryvd.Backup;
 using Pryvd.Cli;
 using Pryvd.Guard;
 using Pryvd.Membership;
@@ -7,7 +8,7 @@ using Pryvd.Operations.Work;
 
 if (!OperatingSystem.IsLinux())
 {
-    return await CommandLine.Run(args, entryPoints: null);
+    return await CommandLine.Run(args, entryPoints: null, BackupCatalog.Open);
 }
 
 // Bypass the CLI parser for the snapshot subprocess. That process must start quickly, because it runs each time a standby copy is
@@ -26,4 +27,13 @@ if (args is [FolderUsers.Verb, var folder])
 // Bypass the CLI parser for the guard process, which supervises the instances. Loading no other code keeps that process small.
 return GuardOptions.Read(args) is { } guard
     ? GuardProcess.Run(guard)
-    : await CommandLine.Run(args, new DaemonEntryPoints(Daemon.Run, GuardProcess.Run, new OfflineSnapshots(TimeProvider.System)));
+    : await CommandLine.Run(
+        args,
+        new DaemonEntryPoints(
+            Daemon.Run,
+            GuardProcess.Run,
+            new OfflineSnapshots(TimeProvider.System),
+            BackupWorkProcess.RunAsync
+        ),
+        BackupCatalog.Open
+    );

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
+using Pryvd.Backup;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 
@@ -16,12 +17,12 @@ public static class CommandLine
     /// <summary>
     /// Runs a command in this process. The first SIGINT or SIGTERM cancels the command; the second terminates the process.
     /// </summary>
-    public static async Task<int> Run(string[] args, DaemonEntryPoints? entryPoints)
+    public static async Task<int> Run(string[] args, DaemonEntryPoints? entryPoints, OpenBackupCatalog openBackups)
     {
         using var stop = new CancellationTokenSource();
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, stop));
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, stop));
-        return await Run(args, Terminal.ForCurrentProcess(), entryPoints, stop.Token);
+        return await Run(args, Terminal.ForCurrentProcess() with { OpenBackups = openBackups }, entryPoints, stop.Token);
     }
 
     /// <summary>Runs a command with the given streams.</summary>

@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
 using Serilog.Events;
@@ -59,6 +60,10 @@ public sealed record Terminal
     public Func<string, string?> Environment { get; init; } = _ => null;
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
+
+    /// <summary>Opens a backup repository with the restic of this machine. Unlike the daemon, this works on every platform.</summary>
+    public OpenBackupCatalog OpenBackups { get; init; } =
+        (_, _) => throw new NotSupportedException("This command line has no access to backup repositories.");
 
     public TimeZoneInfo Zone { get; init; } = TimeZoneInfo.Utc;
 

@@ -26,6 +26,8 @@ namespace Pryv.V1
 {
     public sealed partial class SetVarsRequest : IIdentifiedRequest;
 
+    public sealed partial class RestoreDataRequest : IIdentifiedRequest;
+
     public sealed partial class SetNetworkRequest : IIdentifiedRequest;
 
     public sealed partial class DeleteVarRequest : IIdentifiedRequest;

@@ -28,6 +28,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         JobReflection.Descriptor,
         UserReflection.Descriptor,
         BackupReflection.Descriptor,
+        DataReflection.Descriptor,
         FigureReflection.Descriptor,
         ReceiverReflection.Descriptor,
     ];
@@ -49,6 +50,11 @@ internal sealed class FakeDaemon : IAsyncDisposable
         {
             RequestId = $"id-{daemon.RequestsOf<NewRequestIdRequest>().Count}",
         });
+
+        // Unless a test answers these calls, the command line treats the daemon as one of 0.5.
+        daemon.On<ListBackupsRequest>(_ => throw Rejection(StatusCode.Unimplemented, ""));
+        daemon.On<CompareSecretsRequest>(_ => throw Rejection(StatusCode.Unimplemented, ""));
+        daemon.On<RestoreDataRequest>(_ => throw Rejection(StatusCode.Unimplemented, ""));
         await daemon.Start();
         return daemon;
     }

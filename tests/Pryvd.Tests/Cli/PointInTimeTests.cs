@@ -1,8 +1,8 @@
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli;
-using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Operations;
 
 namespace Pryvd.Tests.Cli;
 
@@ -49,7 +49,7 @@ public sealed class PointInTimeTests
             Copy("home", 900),
         ];
 
-        Assert.Equal(expected, PointInTime.Choose(PointInTime.Candidates(copies, []), "db/0", timeMs, replacedMs)?.TimeMs);
+        Assert.Equal(expected, Choose(copies, timeMs, replacedMs)?.TimeMs);
     }
 
     [Theory]
@@ -59,9 +59,9 @@ public sealed class PointInTimeTests
     {
         var slow = Copy("history", 200);
         slow.LatestTimeMs = 210;
-        var candidates = PointInTime.Candidates([Copy("history", 100), slow], []);
+        CopyInfo[] candidates = [Copy("history", 100), slow];
 
-        Assert.Equal(expected, PointInTime.Choose(candidates, "db/0", timeMs, replacedMs: 0)?.TimeMs);
+        Assert.Equal(expected, Choose(candidates, timeMs, replacedMs: 0)?.TimeMs);
     }
 
     [Theory]
@@ -72,21 +72,150 @@ public sealed class PointInTimeTests
     {
         var replaced = Copy("retired", 200);
         replaced.Reason = "replaced";
-        var candidates = PointInTime.Candidates([Copy("history", 100), replaced, Copy("history", 300)], []);
+        CopyInfo[] candidates = [Copy("history", 100), replaced, Copy("history", 300)];
 
-        Assert.Equal(expected, PointInTime.Choose(candidates, "db/0", timeMs, replacedMs: 400)?.TimeMs);
+        Assert.Equal(expected, Choose(candidates, timeMs, replacedMs: 400)?.TimeMs);
     }
 
     [Theory]
-    [InlineData(StoredBackup.PointInTimeTag, 1)]
-    [InlineData(StoredBackup.TornTag, 0)]
-    public void A_backup_that_was_read_while_the_data_changed_is_not_a_candidate(string tag, int expected)
+    [InlineData("good torn", "", false, "good", "newer_inconsistent")]
+    [InlineData("good torn", "", true, "good", "newer_inconsistent")]
+    [InlineData("good torn", "torn", true, "torn", "inconsistent")]
+    [InlineData("torn", "", false, null, "inconsistent")]
+    [InlineData("torn", "", true, "torn", "inconsistent")]
+    [InlineData("good partial foreign", "", false, "good", "")]
+    [InlineData("partial", "", true, null, "no_copy")]
+    [InlineData("partial", "part", true, "partial", "incomplete")]
+    [InlineData("foreign", "", false, null, "other_cluster")]
+    [InlineData("foreign", "", true, "foreign", "other_cluster")]
+    [InlineData("foreign foreign2", "", true, null, "several_clusters")]
+    public void A_doubtful_backup_is_chosen_last_and_never_without_a_warning(
+        string stored,
+        string id,
+        bool acceptsWarnings,
+        string? expected,
+        string codes
+    )
     {
-        var backups = StoredBackup.ReadAll(
-            $$"""[{ "id": "ab", "hostname": "db/0", "time": "2027-01-04T03:00:00Z", "tags": ["cluster:c", "{{tag}}"] }]"""
+        var plan = Plan(
+            new RestoreDataRequest
+            {
+                Target = "db",
+                Copy = id,
+                AcceptWarnings = acceptsWarnings,
+            },
+            OnNodes(),
+            BackupsOf(stored)
         );
 
-        Assert.Equal(expected, PointInTime.Candidates([], backups).Count);
+        Assert.Equal(expected, plan.Copies.SingleOrDefault()?.Id);
+        Assert.Equal(codes, string.Join(' ', plan.Warnings.Concat(plan.Obstacles).Select(notice => notice.Code)));
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void A_lost_instance_with_newer_data_is_restored_only_by_its_name(bool allLost, int restored)
+    {
+        var lost = new Instance
+        {
+            Id = "db/0",
+            State = "data_lost",
+            Standby = new Standby { MomentMs = 5 },
+        };
+
+        var plan = Plan(
+            new RestoreDataRequest { Target = allLost ? "" : "db/0", Lost = allLost },
+            OnNodes(),
+            BackupsOf("good"),
+            lost
+        );
+
+        Assert.Equal(restored, plan.Copies.Count);
+        Assert.Equal("newer_data", Assert.Single(allLost ? plan.Obstacles : plan.Warnings).Code);
+    }
+
+    [Theory]
+    [InlineData("good", "lost", true)]
+    [InlineData("good torn", "lost", true)]
+    [InlineData("good partial foreign", "lost", true)]
+    [InlineData("good good2", "lost", false)]
+    [InlineData("good", "live", false)]
+    [InlineData("good", "purged", false)]
+    public void Deleting_the_oldest_backup_is_a_loss_if_nothing_better_exists(string stored, string data, bool isLoss)
+    {
+        var backups = BackupsOf(stored);
+        var onNodes = data == "live" ? OnNodes(new CopyInfo(Copy("home", 1)) { Deletion = "live" }) : OnNodes();
+
+        var loss = BackupDeletion.FindLoss([backups[0]], backups, onNodes, _ => data == "purged", Now.ToUnixTimeMilliseconds());
+
+        Assert.Equal(isLoss, loss is not null);
+    }
+
+    [Theory]
+    [InlineData("good good2 torn torn2 torn3", "good torn")]
+    [InlineData("good torn torn2 good2", "good torn")]
+    public void Retention_keeps_the_last_consistent_backup(string stored, string expired) =>
+        Assert.Equal(
+            expired.Split(' '),
+            Retention.Expired("last=2", BackupsOf(stored), BackupSubjects.Unknown, Now).Select(backup => backup.Id)
+        );
+
+    /// <summary>Creates backups from ids that name their kind, oldest first.</summary>
+    private static List<StoredBackup> BackupsOf(string ids) =>
+        [
+            .. ids.Split(' ')
+                .Select(
+                    (id, index) =>
+                        new StoredBackup(
+                            id,
+                            "db/0",
+                            id.StartsWith("foreign", StringComparison.Ordinal) ? id : "own",
+                            "n1",
+                            1,
+                            Now.AddHours(index - 10),
+                            null
+                        )
+                        {
+                            IsIncomplete = id == "partial",
+                            IsPointInTime = !id.StartsWith("torn", StringComparison.Ordinal),
+                        }
+                ),
+        ];
+
+    private static ListCopiesReply OnNodes(params CopyInfo[] copies) =>
+        new()
+        {
+            Copies = { copies },
+            Backups = new BackupPolicyInfo { Cluster = "own" },
+        };
+
+    private static CopyInfo? Choose(CopyInfo[] copies, long timeMs, long replacedMs)
+    {
+        var onNodes = OnNodes(copies);
+        onNodes.ReplacedMs["db/0"] = replacedMs;
+        return Plan(new RestoreDataRequest { Target = "db", AtMs = timeMs }, onNodes, []).Copies.SingleOrDefault();
+    }
+
+    private static RestorePlan Plan(
+        RestoreDataRequest request,
+        ListCopiesReply onNodes,
+        List<StoredBackup> backups,
+        Instance? instance = null
+    )
+    {
+        var component = new Component
+        {
+            Name = "db",
+            SpecJson = "{}",
+            Instances =
+            {
+                instance
+                    ?? new Instance { Id = "db/0" },
+                new Instance { Id = "db.web/0" },
+            },
+        };
+        return new RestorePlanner(request, onNodes, backups, Now.ToUnixTimeMilliseconds()).Plan([component]);
     }
 
     private static CopyInfo Copy(string role, long timeMs) =>

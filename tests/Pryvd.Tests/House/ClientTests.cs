@@ -28,11 +28,12 @@ public sealed class ClientTests
         var commands = program
             .Modules.SelectMany(module => module.GetTypes())
             .Where(type =>
-                Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) && !HasPlatformAttribute(type)
+                (Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) || Outer(type).Name == "BackupCatalog")
+                && !HasPlatformAttribute(type)
             );
         var callers = commands
             .SelectMany(type => type.Methods)
-            .Where(method => !method.IsPInvokeImpl)
+            .Where(method => !method.IsPInvokeImpl && !HasPlatformAttribute(method))
             .ToDictionary(method => method, _ => (MethodDefinition?)null);
         var (pending, violations) = (new Queue<MethodDefinition>(callers.Keys), new List<string>());
         while (pending.TryDequeue(out var from))

@@ -85,6 +85,8 @@ public sealed partial class FloorsTests
     private static string FolderOf(TypeReference type) =>
         type.Namespace.Split('.') switch
         {
+            // The records and rules of backups belong to the model, but keep their released namespace.
+            ["Pryvd", "Backup"] when type.Scope.Name.StartsWith("Pryvd.Core", StringComparison.Ordinal) => "Model",
             ["Pryvd", var folder, var inner, ..] when Floors.ContainsKey($"{folder}/{inner}") => $"{folder}/{inner}",
             ["Pryvd", var folder, ..] => folder,
             _ => "",

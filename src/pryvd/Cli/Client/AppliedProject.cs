@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
@@ -13,7 +12,7 @@ namespace Pryvd.Cli.Client;
 /// project came from and which data folders it uses. That record is a cluster variable, so it survives deleting or rolling back
 /// the component.
 /// </summary>
-internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
+internal sealed record AppliedProject(ImportedProject Imported, ExistingProject Existing)
 {
     public const string RecordKey = Commands.ProjectVariables.RecordKey;
 
@@ -74,8 +73,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
     /// <summary>Stores the record of the project's origin and data folders in the cluster, if the record has changed.</summary>
     public async Task SaveAsync(Call call)
     {
-        var json = Write(Imported.Record);
-        if (json != Write(Existing.Record))
+        var json = Imported.Record.ToJson();
+        if (json != Existing.Record.ToJson())
         {
             await new VarBatchWriter(call).RunAsync([
                 new VarAssignment
@@ -89,8 +88,8 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
     }
 
     /// <summary>
-    /// Deletes the stored record of a compose project's origin and data folders. Called after the project's data has been
-    /// deleted.
+    /// Deletes the stored record of a compose project's origin and data folders. A cluster with nodes of 0.5 does not
+    /// do this itself when the project is purged.
     /// </summary>
     public static async Task ForgetAsync(Call call, string component)
     {
@@ -110,8 +109,7 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
     {
         try
         {
-            return JsonSerializer.Deserialize(record.Json, ProjectRecordFormat.Default.ProjectRecord)
-                ?? throw new JsonException("it is null");
+            return ProjectRecord.Parse(record.Json);
         }
         catch (JsonException damage)
         {
@@ -122,15 +120,4 @@ internal sealed partial record AppliedProject(ImportedProject Imported, Existing
             );
         }
     }
-
-    private static string Write(ProjectRecord record) =>
-        JsonSerializer.Serialize(record, ProjectRecordFormat.Default.ProjectRecord);
-
-    [JsonSourceGenerationOptions(
-        PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-        RespectRequiredConstructorParameters = true,
-        RespectNullableAnnotations = true
-    )]
-    [JsonSerializable(typeof(ProjectRecord))]
-    private sealed partial class ProjectRecordFormat : JsonSerializerContext;
 }

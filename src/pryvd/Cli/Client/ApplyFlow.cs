@@ -31,9 +31,13 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         }
 
         await new ArtifactUpload(call).Upload(files.Uploads);
-        await files.Secrets.UploadAsync(call);
-        var reply = await Apply(plan, ifVersion);
-        await (files.Secrets.Project?.SaveAsync(call) ?? Task.CompletedTask);
+        var change = await files.Secrets.PrepareAsync(call);
+        var reply = await Apply(plan, ifVersion, change);
+        if (change is null && files.Secrets.Project is { } project)
+        {
+            await project.SaveAsync(call);
+        }
+
         if (yes)
         {
             Show(
@@ -58,7 +62,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             : await wait.Run(reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second));
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
-        Show(isHealthy ? await files.Secrets.DeleteUnusedAsync(call) : []);
+        var deleted = reply.DeletedSecrets.Concat(isHealthy ? await files.Secrets.DeleteUnusedAsync(call) : []);
+        Show(deleted.Select(key => $"- secret {key} of {files.Secrets.Component}"));
         call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator));
         foreach (
             var component in call.Output.IsJson
@@ -109,7 +114,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// Applies the change. The request includes the versions on which the plan was based, so that it fails if a component was
     /// changed concurrently.
     /// </summary>
-    private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion) =>
+    private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion, ProjectChange? project) =>
         call.Write(
             (id, options) =>
             {
@@ -119,6 +124,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                     Files = { files.Files },
                     Former = previous,
                     SeenVersions = { plan.Versions },
+                    Project = project,
                 };
                 if (ifVersion is { } version)
                 {

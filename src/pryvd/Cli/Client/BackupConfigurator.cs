@@ -60,7 +60,7 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         }
     }
 
-    private async Task InitAsync(BackupCatalog copies, Repository repository, IReadOnlyList<VarAssignment> settings)
+    private async Task InitAsync(IBackupCatalog copies, Repository repository, IReadOnlyList<VarAssignment> settings)
     {
         try
         {

@@ -52,20 +52,9 @@ internal sealed class BackupLocationOptions
             ? BackupLocations.NameOf(status.Cluster, status.ClusterId)
             : null;
 
-    /// <summary>
-    /// Hides another cluster's backups of an instance or user if this cluster has backups under the same name. This happens when
-    /// two clusters share a backup repository and use the same instance names.
-    /// </summary>
-    public async Task<IReadOnlyList<StoredBackup>> OwnAsync(Call call, IReadOnlyList<StoredBackup> copies)
-    {
-        var own = await ClusterAsync(call);
-        var saved = copies.Where(copy => copy.Cluster == own).Select(copy => copy.Subject).ToHashSet(StringComparer.Ordinal);
-        return [.. copies.Where(copy => copy.Cluster == own || !saved.Contains(copy.Subject))];
-    }
-
     /// <summary>Opens the repository's catalog with the command's timeout.</summary>
-    public static BackupCatalog CatalogOf(Call call, Repository repository) =>
-        call.Timeout is { } timeout ? new BackupCatalog(repository) { OpenTimeout = timeout } : new BackupCatalog(repository);
+    public static IBackupCatalog CatalogOf(Call call, Repository repository) =>
+        call.Terminal.OpenBackups(repository, call.Timeout);
 
     /// <param name="mayRunOnNode">
     /// Whether the command may be run on a cluster node instead of this machine. False if the command writes files on this

@@ -94,9 +94,9 @@ internal sealed class Call : IDisposable
     public Task<T> Read<T>(Func<CallOptions, AsyncUnaryCall<T>> call) => NewAttempts().Run(call);
 
     /// <summary>Makes a write call. All retries use the same request id, so that the write is applied only once.</summary>
-    public async Task<T> Write<T>(Func<string, CallOptions, AsyncUnaryCall<T>> call)
+    public async Task<T> Write<T>(Func<string, CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null)
     {
-        var attempts = NewAttempts();
+        var attempts = NewAttempts(timeout);
         var id = await attempts.Run(options => Daemon.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), options));
         return await attempts.Run(options => call(id.RequestId, options));
     }
@@ -240,5 +240,6 @@ internal sealed class Call : IDisposable
     private string? Text(Option<string?> option, string variable) =>
         Value(option) ?? (Terminal.Environment(variable) is { Length: > 0 } text ? text : null);
 
-    private CallRetrier NewAttempts() => new(Terminal.Clock, RemainingTimeout(_defaultTimeout), Stop);
+    private CallRetrier NewAttempts(TimeSpan? timeout = null) =>
+        new(Terminal.Clock, RemainingTimeout(timeout ?? _defaultTimeout), Stop);
 }

@@ -2,17 +2,15 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
-using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Operations;
 
 namespace Pryvd.Cli.Client;
 
 /// <summary>Lists the copies of instance data on the nodes and in backups, for the <c>pryvd data</c> commands.</summary>
 internal sealed class CopyListing(Call call)
 {
-    private readonly BackupLocationOptions _location = new();
-
     public Task<ListCopiesReply> OnNodesAsync(string component, bool measure) =>
         call.Once(
             options =>
@@ -20,49 +18,35 @@ internal sealed class CopyListing(Call call)
             TimeSpan.FromSeconds(15)
         );
 
-    /// <summary>Opens the cluster's backup repository.</summary>
-    public async Task<BackupCatalog> RepositoryAsync() => BackupLocationOptions.CatalogOf(call, await _location.OpenAsync(call));
-
-    /// <summary>Returns all backups created by this cluster, including user backups and cluster state backups.</summary>
-    public async Task<IReadOnlyList<StoredBackup>> BackupsAsync(ListCopiesReply reply)
+    /// <summary>Lists the copies on the nodes and the backups, with their sizes.</summary>
+    public async Task<ListCopiesReply> WithBackupsAsync(string component)
     {
-        if (reply.Backups is null)
+        var request = new ListCopiesRequest
         {
-            return [];
+            Component = component,
+            Measure = true,
+            WithBackups = true,
+        };
+        var reply = await call.Once(options => call.Daemon.Data.ListCopiesAsync(request, options), Call.DefaultLongTimeout);
+        if (reply is { Backups: not null, HasBackupError: false })
+        {
+            await new LegacyBackups(call).AddBackupsAsync(reply, component);
         }
 
-        var all = await (await RepositoryAsync()).ListAsync(call.Stop);
-        return [.. all.Where(backup => backup.Cluster == reply.Backups.Cluster)];
+        return reply;
     }
 
-    /// <summary>
-    /// Returns the expiry time of each backup, keyed by the full backup id. Backups that never expire are omitted.
-    /// </summary>
-    public IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(BackupPolicyInfo policy, IReadOnlyList<StoredBackup> backups)
-    {
-        var settings = new BackupSettings
-        {
-            To = "",
-            Keep = policy.Keep,
-            Schedule = policy.Schedule,
-            ScheduleSetMs = 0,
-            Rate = 0,
-        };
-        var subjects = new BackupSubjects(policy.Scheduled, policy.Unscheduled);
-        return Retention.ExpiryTimes(settings, backups, subjects, call.Terminal.Clock.GetUtcNow());
-    }
+    /// <summary>Lists the backups, or none if the cluster has no repository.</summary>
+    public async Task<BackupListing> BackupsAsync(ListCopiesReply reply) =>
+        reply.Backups is null
+            ? new BackupListing([], null, null)
+            : await BackupListing.ReadAsync(call, new BackupLocationOptions());
 
-    /// <summary>Returns the instance that a backup belongs to. Null for a user backup or a cluster state backup.</summary>
-    public static InstanceId? InstanceOf(StoredBackup backup) =>
-        InstanceId.TryParse(backup.Subject, out var instance) ? instance : null;
-
-    /// <exception cref="CliException">No instance backup has the given id.</exception>
-    public StoredBackup RequireBackup(ListCopiesReply reply, IReadOnlyList<StoredBackup> backups, string id)
+    /// <exception cref="CliException">No instance backup of this cluster has the given id.</exception>
+    public StoredBackup RequireBackup(ListCopiesReply reply, BackupListing stored, string id)
     {
-        if (
-            backups.FirstOrDefault(backup => InstanceOf(backup) is not null && (backup.ShortId == id || backup.Id == id)) is
-            { } found
-        )
+        var own = stored.All.Where(backup => backup.Cluster == stored.OwnCluster && InstanceId.TryParse(backup.Subject, out _));
+        if (own.FirstOrDefault(backup => backup.ShortId == id || backup.Id == id) is { } found)
         {
             return found;
         }
@@ -129,11 +113,15 @@ internal sealed class CopyListing(Call call)
     /// </summary>
     public string Describe(CopyInfo copy)
     {
+        if (copy.Role == BackupMessages.Role)
+        {
+            return $"the backup of {copy.Instance} from {call.Output.Time(copy.TimeMs)}";
+        }
+
         var subject = copy.Instance.Length > 0 ? $" of {copy.Instance}" : "";
         var time = copy.TimeMs > 0 ? $", from {call.Output.Time(copy.TimeMs)}" : "";
         return $"the {copy.Role.Replace('_', '-')} copy{subject} on {copy.Node} (homes/{copy.Folder}{time})";
     }
 
-    public string Describe(StoredBackup backup) =>
-        $"the backup of {backup.Subject} from {call.Output.Time(backup.Time.ToUnixTimeMilliseconds())}";
+    public string Describe(StoredBackup backup) => Describe(BackupMessages.ToCopy(backup));
 }

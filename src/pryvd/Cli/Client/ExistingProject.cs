@@ -1,8 +1,10 @@
+using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Planning;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -10,7 +12,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>
 /// The component created by an earlier import of the same compose project. A new import reuses its folder names and secret names.
 /// </summary>
-/// <param name="Vars">The variables in the component's scope, with their values.</param>
+/// <param name="Vars">The variables in the component's scope, with the values that the project also has.</param>
 /// <param name="Versions">The current version first, then the older versions available for rollback.</param>
 internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<ComponentSpec> Versions)
 {
@@ -21,9 +23,40 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
             ? AppliedProject.Read(stored)
             : ProjectRecord.None;
 
+    /// <summary>Whether the daemon compares, stores and deletes the project's variables. False while a node runs 0.5.</summary>
+    public bool IsManagedByDaemon { get; private init; }
+
     /// <param name="component">Name of the project.</param>
-    public static async Task<ExistingProject> LoadAsync(Call call, string component) =>
-        new(await VarsAsync(call, component), await VersionsAsync(call, component));
+    /// <param name="import">Converts the project. The recorded data folders decide which files become secrets.</param>
+    public static async Task<ExistingProject> LoadAsync(
+        Call call,
+        string component,
+        Func<ExistingProject, ImportedProject> import
+    )
+    {
+        var masked = new ExistingProject(await VarsAsync(call, component, reveal: false), await VersionsAsync(call, component));
+        var values = import(masked).Secrets.Values.Distinct().ToDictionary(ReplacedSecrets.HashOf);
+        var request = new CompareSecretsRequest { Component = component, Hashes = { values.Keys } };
+        try
+        {
+            var reply = await call.Read(options => call.Daemon.Components.CompareSecretsAsync(request, options));
+            foreach (var secret in masked.Vars.Where(item => item.Secret))
+            {
+                // A secret with another value only occupies its key. No variable can contain the null character.
+                var value = reply.Matches.TryGetValue(secret.Key, out var hash) ? values[hash] : "\0";
+                secret.Json = JsonValue.Create(value).ToJsonString();
+            }
+
+            return masked with
+            {
+                IsManagedByDaemon = true,
+            };
+        }
+        catch (RpcException failure) when (failure.StatusCode is StatusCode.Unimplemented or StatusCode.PermissionDenied)
+        {
+            return masked with { Vars = await VarsAsync(call, component, reveal: true) };
+        }
+    }
 
     /// <summary>
     /// Loads what the cluster stores about this compose project. If no cluster is reachable, returns <see cref="None"/> and warns
@@ -38,7 +71,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
                 { State: "running" }
             )
             {
-                return await LoadAsync(call, project.Name);
+                return await LoadAsync(call, project.Name, _ => project);
             }
         }
         catch (Exception failure) when (failure is CliException or RpcException && !call.Stop.IsCancellationRequested) { }
@@ -80,7 +113,11 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     public ComposeEnvironment AddTo(ComposeEnvironment environment) =>
         environment with
         {
-            StoredVariables = Vars.ToDictionary(item => item.Key, item => JsonText.Bare(item.Json), StringComparer.Ordinal),
+            StoredVariables = Vars.ToDictionary(
+                item => item.Key,
+                item => item.Json.Length == 0 ? "" : JsonText.Bare(item.Json),
+                StringComparer.Ordinal
+            ),
             Versions = Versions,
             Record = Record,
         };
@@ -90,15 +127,15 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         Vars.Any(item => item.Key == key && item.Secret && JsonText.Bare(item.Json) == value);
 
     /// <summary>
-    /// Returns the component's variables with secrets revealed. Returns an empty list if the caller may not read secrets; such a
+    /// Returns the component's variables. Returns an empty list if the caller may not read secrets; such a
     /// caller cannot apply changes either.
     /// </summary>
-    private static async Task<IReadOnlyList<Var>> VarsAsync(Call call, string component)
+    private static async Task<IReadOnlyList<Var>> VarsAsync(Call call, string component, bool reveal)
     {
         try
         {
             return (
-                await Pages.All(call, new ListVarsRequest { Scope = $"{VarScope.ForComponent(component)}", Reveal = true })
+                await Pages.All(call, new ListVarsRequest { Scope = $"{VarScope.ForComponent(component)}", Reveal = reveal })
             ).Vars;
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)

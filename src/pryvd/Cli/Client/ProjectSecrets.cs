@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Planning;
@@ -12,8 +11,11 @@ namespace Pryvd.Cli.Client;
 /// variable, so that older component versions still use the old value.
 /// </summary>
 /// <param name="Values">The secrets that are not stored in the cluster yet.</param>
-internal sealed partial record ProjectSecrets(string Component, IReadOnlyDictionary<string, string> Values)
+internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<string, string> Values)
 {
+    /// <summary>Larger secrets might not fit into one command with the component.</summary>
+    private const int MaxInlineCharacters = 256 << 10;
+
     public static readonly ProjectSecrets None = new("", new Dictionary<string, string>());
 
     /// <summary>The project that the secrets belong to; null if no compose file is applied.</summary>
@@ -35,7 +37,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
             return (project, None);
         }
 
-        var known = await ExistingProject.LoadAsync(call, project.Name);
+        var known = await ExistingProject.LoadAsync(call, project.Name, existing => import(existing.AddTo(environment)));
         project = import(known.AddTo(environment));
         return (
             project,
@@ -47,6 +49,27 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
                 Project = new AppliedProject(project, known),
             }
         );
+    }
+
+    /// <summary>
+    /// Returns the variables to commit with the component, or null if the cluster cannot do that. Secrets that are not returned are
+    /// stored now, which does not affect the running version, because their keys are new.
+    /// </summary>
+    public async Task<ProjectChange?> PrepareAsync(Call call)
+    {
+        var change = Project is { Existing.IsManagedByDaemon: true }
+            ? new ProjectChange { Component = Component, RecordJson = Project.Imported.Record.ToJson() }
+            : null;
+        if (change is not null && Project!.Imported.Secrets.Values.Sum(value => value.Length) <= MaxInlineCharacters)
+        {
+            change.Secrets.Add(Project.Imported.Secrets.ToDictionary());
+        }
+        else
+        {
+            await UploadAsync(call);
+        }
+
+        return change;
     }
 
     public async Task UploadAsync(Call call) =>
@@ -63,24 +86,17 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     /// <summary>
     /// Deletes secrets that have been replaced by a newer value, unless a retained component version still uses them.
     /// </summary>
-    /// <returns>One line for each deleted secret.</returns>
+    /// <returns>The deleted keys. None if the daemon deletes them itself.</returns>
     public async Task<IReadOnlyList<string>> DeleteUnusedAsync(Call call)
     {
-        if (Component.Length == 0)
+        if (Project is not { Existing.IsManagedByDaemon: false })
         {
             return [];
         }
 
-        var named = (await ExistingProject.VersionsAsync(call, Component))
-            .SelectMany(UnsetVariables.KeysOf)
-            .SelectMany(item => item.Names)
-            .ToHashSet(StringComparer.Ordinal);
-        var present = named.Select(WithoutNumber).ToHashSet(StringComparer.Ordinal);
+        var versions = await ExistingProject.VersionsAsync(call, Component);
         var known = await Pages.All(call, new ListVarsRequest { Scope = ScopeOf(Component) });
-        var unused = known
-            .Vars.Where(item => item.Secret && !named.Contains(item.Key) && present.Contains(WithoutNumber(item.Key)))
-            .Select(item => item.Key)
-            .ToList();
+        var unused = ReplacedSecrets.FindUnused(known.Vars.Where(item => item.Secret).Select(item => item.Key), versions);
         foreach (var key in unused)
         {
             await call.Write(
@@ -97,7 +113,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
             );
         }
 
-        return unused.ConvertAll(key => $"- secret {key} of {Component}");
+        return unused;
     }
 
     /// <summary>Removes "variable not set" warnings from the preview for secrets that are about to be uploaded.</summary>
@@ -121,10 +137,4 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     }
 
     private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";
-
-    private static string WithoutNumber(string key) => Number().Replace(key, "");
-
-    // Matches the numeric suffix that distinguishes successive values of a secret.
-    [GeneratedRegex("_[0-9]+$", RegexOptions.CultureInvariant)]
-    private static partial Regex Number();
 }

@@ -30,7 +30,7 @@ internal static class BackupForget
                 + "[default: this cluster]",
             HelpName = "CLUSTER",
         };
-        var yes = Flags.Yes();
+        var (acceptLoss, yes) = (DataDelete.AcceptLoss(), Flags.Yes());
         return new Verb(
             "forget",
             "Delete backups permanently, selected by user, instance, component or age",
@@ -47,6 +47,7 @@ internal static class BackupForget
             cluster,
             location.Location,
             location.KeyFile,
+            acceptLoss,
             yes,
         }.WithAction(globals, async call =>
         {
@@ -62,9 +63,9 @@ internal static class BackupForget
                 );
             }
 
-            var copies = BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call));
-            var stored = await copies.ListAsync(call.Stop);
-            var own = call.Value(cluster) ?? await location.ClusterAsync(call) ?? SingleCluster(stored);
+            var listing = await BackupListing.ReadAsync(call, location);
+            var stored = listing.All;
+            var own = call.Value(cluster) ?? listing.OwnCluster ?? SingleCluster(stored);
             var all = stored.Where(copy => copy.Cluster == own).ToList();
             if (stored.Count > all.Count)
             {
@@ -110,7 +111,13 @@ internal static class BackupForget
             }
 
             await Question.Confirm(call, call.Value(yes), ConfirmationText(call, chosen, all));
-            await copies.DeleteAsync(chosen, line => Report.Note(call.Terminal, line), call.Stop);
+            await listing.DeleteAsync(call, chosen, call.Value(yes), call.Value(acceptLoss));
+            var ended = chosen.Select(copy => copy.Subject).Except(all.Except(chosen).Select(copy => copy.Subject)).ToList();
+            if (ended.Count > 0)
+            {
+                Report.Note(call.Terminal, $"no backup of {Lines.Names(ended)} remains.");
+            }
+
             call.Output.Print(
                 new JsonObject
                 {

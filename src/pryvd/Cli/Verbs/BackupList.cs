@@ -33,15 +33,8 @@ internal static class BackupList
             location.KeyFile,
         }.WithAction(globals, async call =>
         {
-            var subject = call.Optional(what);
-            var copies = user.Filter(
-                    call,
-                    await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop)
-                )
-                .Where(copy =>
-                    subject is null || copy.Subject == subject || copy.Subject.StartsWith($"{subject}/", StringComparison.Ordinal)
-                )
-                .ToList();
+            var stored = await BackupListing.ReadAsync(call, location);
+            var copies = user.Filter(call, stored.All).Where(copy => copy.IsOf(call.Optional(what) ?? "")).ToList();
             var table = new TextTable("BACKUP", "OF", "TIME", "NODE", "CLUSTER", "NOTE");
             foreach (var copy in copies)
             {

@@ -6,7 +6,6 @@ using Pryvd.Backup;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
-using Pryvd.Operations;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -16,7 +15,7 @@ internal static class BackupRestore
     {
         var what = new Argument<string?>("WHAT")
         {
-            Description = "An instance, or 'cluster' if --to is given",
+            Description = "An instance or a component, or 'cluster' if --to is given",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var lost = new Option<bool>("--lost") { Description = "Restore all instances whose data is lost" };
@@ -59,45 +58,20 @@ internal static class BackupRestore
             yes,
         }.WithAction(globals, async call =>
         {
-            var repository = await location.OpenAsync(
-                call,
-                mayRunOnNode: !await IsLocalFolderAsync(call, call.Value(to), location)
-            );
-            var copies = await choice.CandidatesAsync(
-                call,
-                location,
-                await BackupLocationOptions.CatalogOf(call, repository).ListAsync(call.Stop)
-            );
-            if (call.Value(lost))
+            var (target, destination) = (call.Optional(what), call.Value(to));
+            var isDirect = location.ExplicitLocation(call) is not null;
+            if (
+                destination is not null
+                && !call.Value(lost)
+                && (isDirect || !await LostInstances.IsTargetNode(call, target ?? "", destination))
+            )
             {
-                return await new LostInstances(call).RestoreAsync(
-                    name => choice.Choose(call, copies, name),
-                    call.Value(to) ?? "",
-                    call.Value(yes),
-                    call.Value(cause) ?? "",
-                    call.Value(detach)
-                );
+                var stored = await BackupListing.ReadDirectlyAsync(call, location, mayRunOnNode: false);
+                var backup = choice.Choose(call, stored, user.SubjectOr(call, target, stored.All));
+                return await FetchAsync(call, stored.Direct!, backup, Path.GetFullPath(destination), isOfCluster: !isDirect);
             }
 
-            var copy = choice.Choose(call, copies, user.SubjectOr(call, call.Optional(what), copies));
-            var node =
-                call.Value(to) is { } text
-                && location.ExplicitLocation(call) is null
-                && await LostInstances.IsTargetNode(call, copy.Subject, text)
-                    ? text
-                    : "";
-            if (node.Length == 0 && call.Value(to) is { } folder)
-            {
-                return await FetchAsync(
-                    call,
-                    repository,
-                    copy,
-                    Path.GetFullPath(folder),
-                    location.ExplicitLocation(call) is null
-                );
-            }
-
-            if (copy.Subject == StoredBackup.ClusterSubject || location.ExplicitLocation(call) is not null)
+            if (!call.Value(lost) && (isDirect || target == StoredBackup.ClusterSubject))
             {
                 throw CliException.Usage(
                     "Without the cluster, only the files can be restored.",
@@ -107,98 +81,45 @@ internal static class BackupRestore
 
             if (call.Value(user.Name) is { } name)
             {
-                return await new UserRestoreFlow(call, name, copy).RunAsync(
+                var stored = await BackupListing.ReadAsync(call, location);
+                var backup = choice.Choose(call, stored, user.SubjectOr(call, target, stored.All));
+                return await new UserRestoreFlow(call, name, backup).RunAsync(
                     call.Value(yes),
                     call.Value(cause) ?? "",
                     call.Value(detach)
                 );
             }
 
-            var since = call.Value(yes) ? "" : await LostInstances.WrittenSince(call, copy.Subject);
-            await Question.Confirm(
-                call,
-                call.Value(yes),
-                $"{copy.Subject} will be restored to its data from {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}. {since}"
-            );
-            return await StartAsync(
-                call,
-                copy,
-                onlyVerify: false,
-                call.Value(cause) ?? "",
-                call.Value(detach),
-                node,
-                call.Value(mayLeave)
-            );
+            var request = new RestoreDataRequest(choice.ToRequest(call))
+            {
+                Target = call.Value(lost) ? "" : user.SubjectOr(call, target, []),
+                Lost = call.Value(lost),
+                To = destination ?? "",
+                MayLeave = call.Value(mayLeave),
+                Cause = call.Value(cause) ?? "",
+            };
+            return await new RestoreFlow(call, request).RunAsync(call.Value(yes), call.Value(detach));
         });
     }
 
-    /// <summary>
-    /// Whether the restore target is a folder on this machine, although the CLI is connected to a remote cluster over ssh.
-    /// </summary>
-    private static async Task<bool> IsLocalFolderAsync(Call call, string? target, BackupLocationOptions location)
+    public static async Task<int> StartAsync(Call call, StoredBackup backup, bool onlyVerify, string cause, bool detach)
     {
-        if (target is null || location.ExplicitLocation(call) is not null || call.Daemon.Host is null)
+        var request = new RestoreBackupRequest
         {
-            return false;
-        }
-
-        var reply = await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options));
-        return reply.Nodes.All(node => node.Name != target);
+            Instance = backup.Subject,
+            Copy = backup.Id,
+            OnlyVerify = onlyVerify,
+            Cause = cause,
+        };
+        return await JobStart.FollowAsync(call, await SendAsync(call, request), detach, "restores the instance");
     }
-
-    /// <summary>Starts the restore job and shows its progress, unless the user asked not to wait.</summary>
-    public static async Task<int> StartAsync(
-        Call call,
-        StoredBackup copy,
-        bool onlyVerify,
-        string cause,
-        bool detach,
-        string to = "",
-        bool mayLeave = false
-    ) =>
-        await JobStart.FollowAsync(
-            call,
-            await RequestAsync(call, copy, onlyVerify, cause, to, mayLeave),
-            detach,
-            onlyVerify ? "verifies the backup" : "restores the instance"
-        );
-
-    public static Task<WriteReply> RequestAsync(
-        Call call,
-        StoredBackup copy,
-        bool onlyVerify,
-        string cause,
-        string to = "",
-        bool mayLeave = false
-    ) =>
-        SendAsync(
-            call,
-            BackupJob.UserOf(copy.Subject) is var (component, user)
-                ? new RestoreBackupRequest
-                {
-                    User = user,
-                    Component = component,
-                    Copy = copy.Id,
-                    OnlyVerify = onlyVerify,
-                    Cause = cause,
-                }
-                : new RestoreBackupRequest
-                {
-                    Instance = copy.Subject,
-                    Copy = copy.Id,
-                    OnlyVerify = onlyVerify,
-                    Cause = cause,
-                    To = to,
-                    MayLeave = mayLeave,
-                }
-        );
 
     public static Task<WriteReply> SendAsync(Call call, RestoreBackupRequest request) =>
         call.Write(request, options => call.Daemon.Backups.RestoreBackupAsync(request, options));
 
     private static async Task<int> FetchAsync(
         Call call,
-        Repository repository,
+        IBackupCatalog catalog,
         StoredBackup copy,
         string folder,
         bool isOfCluster
@@ -231,9 +152,7 @@ internal static class BackupRestore
             );
         }
 
-        var size = await BackupLocationOptions
-            .CatalogOf(call, repository)
-            .FetchAsync(copy.Id, folder, line => Report.Note(call.Terminal, line), call.Stop);
+        var size = await catalog.FetchAsync(copy.Id, folder, line => Report.Note(call.Terminal, line), call.Stop);
         call.Output.Print(
             new JsonObject { ["id"] = copy.Id, ["folder"] = folder },
             $"Backup {copy.ShortId} of {copy.Subject} is in {Visible.Sanitize(folder)} ({size})."

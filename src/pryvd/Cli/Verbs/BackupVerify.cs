@@ -1,6 +1,8 @@
 using System.CommandLine;
+using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Operations;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -30,18 +32,23 @@ internal static class BackupVerify
             detach,
         }.WithAction(globals, async call =>
         {
-            var location = new BackupLocationOptions();
-            var copies = await choice.CandidatesAsync(
+            var stored = await BackupListing.ReadAsync(call, new BackupLocationOptions());
+            var backup = choice.Choose(call, stored, user.SubjectOr(call, call.Optional(instance), stored.All));
+            var request = new RestoreBackupRequest { Copy = backup.Id, OnlyVerify = true };
+            if (BackupJob.UserOf(backup.Subject) is { } owner)
+            {
+                (request.Component, request.User) = owner;
+            }
+            else
+            {
+                request.Instance = backup.Subject;
+            }
+
+            return await JobStart.FollowAsync(
                 call,
-                location,
-                await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop)
-            );
-            return await BackupRestore.StartAsync(
-                call,
-                choice.Choose(call, copies, user.SubjectOr(call, call.Optional(instance), copies)),
-                onlyVerify: true,
-                "",
-                call.Value(detach)
+                await BackupRestore.SendAsync(call, request),
+                call.Value(detach),
+                "verifies the backup"
             );
         });
     }

@@ -1,9 +1,6 @@
 using System.Runtime.Versioning;
-using Pryvd.Agent.Drivers;
 using Pryvd.Backup;
-using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -21,22 +18,8 @@ internal static class BackupWorkVerb
         {
             Hidden = true,
         };
-        return verb.WithAction(globals, RunAsync);
-    }
-
-    private static async Task<int> RunAsync(Call call)
-    {
-        if (SaveHooks.Take() is not { } hooks)
-        {
-            return await BackupProcess.RunAsync(call.Terminal.Environment, call.Terminal.Out.WriteLine, null, call.Stop);
-        }
-
-        await using var driver = new GuardDriver(hooks.Data);
-        return await BackupProcess.RunAsync(
-            call.Terminal.Environment,
-            call.Terminal.Out.WriteLine,
-            new SaveHooksRunner(hooks, driver),
-            call.Stop
+        return verb.WithAction(globals, call =>
+            call.EntryPoints!.BackupWork(call.Terminal.Environment, call.Terminal.Out.WriteLine, call.Stop)
         );
     }
 }

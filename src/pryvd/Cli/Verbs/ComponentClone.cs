@@ -51,16 +51,12 @@ internal static class ComponentClone
 
     private static async Task AddSourcesAsync(Call call, CreateCloneRequest request, string time)
     {
-        var search = new PointInTime(call);
-        foreach (var copy in await search.ChooseAsync(request.Component, time))
+        var atMs = PastTime.Parse(time, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone).ToUnixTimeMilliseconds();
+        var plan = await new RestoreFlow(call, new RestoreDataRequest { Target = request.Component, AtMs = atMs }).PlanAsync();
+        foreach (var copy in plan.Copies)
         {
-            Report.Note(call.Terminal, $"using {search.Describe(copy)}.");
-            request.Sources.Add(new CloneSource { Id = copy.OnNode?.Id ?? copy.Backup!.Id, NodeId = copy.OnNode?.NodeId ?? "" });
-        }
-
-        if (search.MayLackMovedUsers)
-        {
-            Report.Note(call.Terminal, PointInTime.MovedUsersWarning);
+            Report.Note(call.Terminal, $"using {new CopyListing(call).Describe(copy)}.");
+            request.Sources.Add(new CloneSource { Id = copy.Id, NodeId = copy.NodeId });
         }
     }
 }

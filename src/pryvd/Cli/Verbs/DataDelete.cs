@@ -10,13 +10,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class DataDelete
 {
+    public static Option<bool> AcceptLoss() =>
+        new("--accept-loss") { Description = "With --yes: allow deleting the last good copy of an instance's data" };
+
     public static Verb Create(GlobalOptions globals)
     {
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
-        var acceptLoss = new Option<bool>("--accept-loss")
-        {
-            Description = "With --yes: allow deleting the last good copy of an instance's data",
-        };
+        var acceptLoss = AcceptLoss();
         var yes = Flags.Yes();
         var verb = new Verb("delete", "Permanently delete one copy of an instance's data", "pryvd data delete 3f9c02ab")
         {
@@ -67,28 +67,10 @@ internal static class DataDelete
         Consent consent
     )
     {
-        var backups = await listing.BackupsAsync(reply);
-        var backup = listing.RequireBackup(reply, backups, id);
-        var hasNewerBackup = backups.Any(other =>
-            other.Subject == backup.Subject && other.Time > backup.Time && !other.IsIncomplete
-        );
-        var hasLiveHome = reply.Copies.Any(copy =>
-            copy.Instance == backup.Subject && copy.HasMarker && copy.Deletion == CopyCodes.Format(DeleteVerdict.Live)
-        );
-        var isLastGood = !backup.IsIncomplete && !hasNewerBackup && !hasLiveHome;
-        var warning = isLastGood ? $" It may be the last good copy of {backup.Subject}." : "";
-        if (isLastGood && !consent.AcceptsLoss)
-        {
-            throw new CliException(
-                ExitCode.Conflict,
-                $"Backup {id} was not deleted.{warning}",
-                "add --accept-loss to delete it anyway"
-            );
-        }
-
-        await Question.Confirm(call, consent.Yes, $"This permanently deletes {listing.Describe(backup)}.{warning}");
-        var repository = await listing.RepositoryAsync();
-        await repository.DeleteAsync([backup], line => Report.Note(call.Terminal, line), call.Stop);
+        var stored = await listing.BackupsAsync(reply);
+        var backup = listing.RequireBackup(reply, stored, id);
+        await Question.Confirm(call, consent.Yes, $"This permanently deletes {listing.Describe(backup)}.");
+        await stored.DeleteAsync(call, [backup], consent.Yes, acceptLoss: consent is { Yes: true, AcceptsLoss: true });
         return listing.Describe(backup);
     }
 

@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Grpc.Core;
 using Pryv.V1;
-using Pryvd.Backup;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
@@ -13,8 +11,6 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class DataList
 {
-    private const string BackupRole = "backup";
-
     private static readonly string Live = CopyCodes.Format(DeleteVerdict.Live);
     private static readonly string NoReason = CopyCodes.Format(CopyReason.None);
 
@@ -40,13 +36,9 @@ internal static class DataList
     private static async Task RunAsync(Call call, string target)
     {
         var listing = new CopyListing(call);
-        var reply = await listing.OnNodesAsync(target.Split('/')[0], measure: true);
-        var (backups, backupError) = await ReadBackupsAsync(listing, reply);
-        var copies = reply
-            .Copies.Concat(backups)
-            .Where(copy => IsOf(copy, target))
-            .OrderByDescending(copy => copy.TimeMs)
-            .ToList();
+        var reply = await listing.WithBackupsAsync(target.Split('/')[0]);
+        var backupError = reply.BackupError.Length > 0 ? reply.BackupError : null;
+        var copies = reply.Copies.Where(copy => IsOf(copy, target)).ToList();
 
         var table = new TextTable("COPY", "INSTANCE", "ROLE", "NODE", "TIME", "SIZE", "EXPIRES", "FOLDER", "NOTE");
         foreach (var copy in copies)
@@ -82,63 +74,6 @@ internal static class DataList
         }
     }
 
-    /// <summary>
-    /// Lists the backups. Errors are returned instead of thrown, so that the data on the nodes is still listed if the backup
-    /// repository is unreachable.
-    /// </summary>
-    private static async Task<(List<CopyInfo> Backups, string? Error)> ReadBackupsAsync(
-        CopyListing listing,
-        ListCopiesReply reply
-    )
-    {
-        if (reply.Backups is null)
-        {
-            return ([], null);
-        }
-
-        try
-        {
-            var backups = await listing.BackupsAsync(reply);
-            var expiry = listing.ExpiryTimes(reply.Backups, backups);
-            return (
-                [.. backups.Where(backup => CopyListing.InstanceOf(backup) is not null).Select(backup => ToCopy(backup, expiry))],
-                null
-            );
-        }
-        catch (Exception failure) when (failure is ResticException or CliException)
-        {
-            return ([], failure.Message);
-        }
-        catch (RpcException failure) when (failure.StatusCode != StatusCode.Cancelled)
-        {
-            return ([], failure.Status.Detail);
-        }
-    }
-
-    private static CopyInfo ToCopy(StoredBackup backup, IReadOnlyDictionary<string, DateTimeOffset> expiry)
-    {
-        var copy = new CopyInfo
-        {
-            Id = backup.ShortId,
-            Instance = backup.Subject,
-            Role = BackupRole,
-            Reason = NoReason,
-            TimeMs = backup.Time.ToUnixTimeMilliseconds(),
-            Complete = !backup.IsIncomplete,
-        };
-        if (backup.Size is { } bytes)
-        {
-            copy.Bytes = bytes;
-        }
-
-        if (expiry.TryGetValue(backup.Id, out var expires))
-        {
-            copy.ExpiresMs = expires.ToUnixTimeMilliseconds();
-        }
-
-        return copy;
-    }
-
     private static bool IsOf(CopyInfo copy, string target) =>
         target.Length == 0
         || copy.Instance == target
@@ -156,6 +91,7 @@ internal static class DataList
             (copy.Deletion == Live, "live"),
             (copy.Reason != NoReason, copy.Reason.Replace('_', ' ')),
             (!copy.Complete, "incomplete"),
+            (copy.Inconsistent, "inconsistent"),
             (copy.AwaitsHealth, "kept until the instance is healthy"),
             (copy.Deletion == CopyCodes.Format(DeleteVerdict.LastGoodCopy) && copy.HasMarker, "last good copy on a node"),
             (copy.MountPoint.Length > 0, $"mount at {copy.MountPoint}"),
@@ -180,5 +116,6 @@ internal static class DataList
             ["complete"] = copy.Complete,
             ["awaits_health"] = copy.AwaitsHealth,
             ["mount_point"] = JsonText.OrNull(copy.MountPoint),
+            ["inconsistent"] = copy.Inconsistent,
         };
 }

@@ -226,6 +226,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             Case.RecordStatuses => StatusCommands.Apply(transaction, envelope.RecordStatuses),
             Case.SetGrace => StatusCommands.Apply(transaction, envelope.SetGrace),
             Case.PutJob => JobCommand.Apply(transaction, records, envelope.PutJob),
+            Case.StartJobs => JobCommand.Apply(transaction, records, envelope.StartJobs),
             Case.AddUsers => UserCommands.Apply(transaction, records, envelope.AddUsers),
             Case.RemoveUsers => UserCommands.Apply(transaction, records, envelope.RemoveUsers),
             Case.ReplicateUser => UserReplicaCommand.Apply(transaction, records, envelope.ReplicateUser),

@@ -37,7 +37,7 @@ internal static class ComponentCommands
         }
 
         UpdateBatches.AfterPut(transaction, before, command);
-        return CheckClusterLimits(transaction) ?? Reply.Ok(versions);
+        return ProjectVariables.Apply(transaction, command) ?? CheckClusterLimits(transaction) ?? Reply.Ok(versions);
     }
 
     public static CommandReply Apply(StateTransaction transaction, ChangeComponent command)

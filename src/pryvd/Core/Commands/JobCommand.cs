@@ -82,6 +82,23 @@ internal static class JobCommand
         return Reply.Ok([Put(transaction, before, command.Job)]);
     }
 
+    public static CommandReply Apply(StateTransaction transaction, IRecords records, StartJobs command)
+    {
+        var ids = new List<long>();
+        foreach (var job in command.Jobs)
+        {
+            var reply = Apply(transaction, records, new PutJob { Job = job });
+            if (reply.Code != ReplyCodes.Ok)
+            {
+                return reply;
+            }
+
+            ids.Add(reply.Versions[0]);
+        }
+
+        return Reply.Ok(ids);
+    }
+
     private static bool IsSame(Job job, JobRecord record) =>
         job.State is JobState.Running or JobState.Waiting or JobState.Halted
         && job.Kind == record.Kind

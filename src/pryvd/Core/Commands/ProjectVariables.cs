@@ -1,3 +1,4 @@
+using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -7,6 +8,18 @@ namespace Pryvd.Commands;
 public static class ProjectVariables
 {
     public const string RecordKey = "compose.project";
+
+    /// <summary>Changes the variables that are committed with a component. Returns the rejection, or null.</summary>
+    internal static CommandReply? Apply(StateTransaction transaction, PutComponent command)
+    {
+        var reply = command.DeleteVars is null ? Reply.Ok() : VarCommands.Apply(transaction, command.DeleteVars);
+        if (reply.Code == ReplyCodes.Ok && command.SetVars is not null)
+        {
+            reply = VarCommands.Apply(transaction, command.SetVars);
+        }
+
+        return reply.Code == ReplyCodes.Ok ? null : reply;
+    }
 
     /// <summary>
     /// Deletes the variables of a project that has been purged. Clones read the secrets of their original, so the secrets stay

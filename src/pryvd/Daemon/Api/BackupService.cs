@@ -13,8 +13,9 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Api;
 
-/// <summary>Starts the jobs that create and restore backups.</summary>
-internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes writes) : Backups.BackupsBase
+/// <summary>Lists and deletes backups, and starts the jobs that create and restore them.</summary>
+internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes writes, ClusterBackups backups)
+    : Backups.BackupsBase
 {
     private const string CreateMethod = "/pryv.v1.Backups/CreateBackup";
 
@@ -119,6 +120,55 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
             context
         );
     }
+
+    public override async Task<ListBackupsReply> ListBackups(ListBackupsRequest request, ServerCallContext context)
+    {
+        await Reads.ConfirmPromptlyAsync(host.RequireSession(), context);
+        var stored = await backups.ListAsync(context);
+        return new ListBackupsReply
+        {
+            Backups = { stored.Where(backup => backup.IsOf(request.Subject)).Select(BackupMessages.ToProto) },
+            Cluster = BackupLocations.NameOf(host.RequireStore().Read().State.Cluster!),
+        };
+    }
+
+    public override async Task<DeleteBackupsReply> DeleteBackups(DeleteBackupsRequest request, ServerCallContext context)
+    {
+        if (request.Ids.Count == 0 || !request.Ids.All(id => Names.IsHex(id, 8, 64)))
+        {
+            throw Errors.Invalid("Specify each backup by at least eight digits of its id; 'pryvd backup list' shows them.");
+        }
+
+        var session = host.RequireSession();
+        await Reads.ConfirmPromptlyAsync(session, context);
+        var stored = await backups.ListAsync(context);
+        var deleted = request.Ids.Select(id => FindBackup(stored, id)).Distinct().ToList();
+        var subjects = deleted.GroupBy(backup => backup.Subject, backup => backup.ShortId).ToList();
+        AuditLog.SetSubject(
+            context,
+            $"backups of {string.Join(", ", subjects.Select(ids => $"{ids.Key} ({ids.Count()})"))}: "
+                + string.Join(' ', subjects.SelectMany(ids => ids))
+        );
+
+        var onNodes = await DataCopyService.ListOnNodesAsync(session, new ListCopiesRequest(), context.CancellationToken);
+        var running = session.Store.Read().State.Running;
+        bool IsPurged(string name) => running.Deleted.GetValueOrDefault(name) is { DataRetention: DataRetention.Purged };
+        if (!request.AcceptLoss && BackupDeletion.FindLoss(deleted, stored, onNodes, IsPurged, session.Time.NowMs) is { } loss)
+        {
+            throw new RpcException(new Status(StatusCode.Aborted, loss));
+        }
+
+        await backups.DeleteAsync(deleted, context);
+        return new DeleteBackupsReply { Deleted = { deleted.Select(BackupMessages.ToProto) } };
+    }
+
+    private static StoredBackup FindBackup(IEnumerable<StoredBackup> stored, string id) =>
+        stored.Where(backup => backup.Id.StartsWith(id, StringComparison.Ordinal)).ToList() switch
+        {
+            [var backup] => backup,
+            [] => throw Errors.NotFound($"There is no backup {id}, so nothing was deleted; 'pryvd backup list' shows them."),
+            _ => throw Errors.Invalid($"Several backups match {id}, so nothing was deleted. Specify the full id."),
+        };
 
     public override Task<TakeBackupReply> TakeBackup(TakeBackupRequest request, ServerCallContext context)
     {

@@ -21,6 +21,7 @@ internal sealed class ComponentService(
     Writes writes,
     Watches watches,
     RollbackArtifacts artifacts,
+    ArtifactService images,
     AuditLog audit
 ) : Pryv.V1.Components.ComponentsBase
 {
@@ -31,6 +32,8 @@ internal sealed class ComponentService(
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1_000;
     private readonly DataDecisions _decisions = new(host, new InstanceReassigner(host, leader));
+    private readonly ProjectWrites _projects = new(host, leader);
+
     private readonly ComponentParts _parts = new(host);
     private readonly RestartCounts _restarts = new(host, leader);
 
@@ -64,17 +67,34 @@ internal sealed class ComponentService(
 
     public override async Task<ApplyComponentsReply> ApplyComponents(ApplyComponentsRequest request, ServerCallContext context)
     {
+        IEnumerable<string> notes = [];
+        if ((request.Compose?.Name ?? request.Project?.Component) is { } project)
+        {
+            var (state, actor) = await BeginProjectCallAsync(project, context);
+            notes = request.Compose is null
+                ? []
+                : await new ComposeRequests(_projects, images).ConvertAsync(state, request, actor, context);
+        }
+
         var specs = RequestedSpecs(request.Files, request.Former);
         if (request.Former is { } previous)
         {
             await artifacts.RequireAsync(specs[0], previous.Version, context.CancellationToken);
         }
 
-        return await writes.SendAsync<ApplyComponentsReply>(
+        var reply = await writes.SendAsync<ApplyComponentsReply>(
             request,
             string.Join(", ", specs.Select(spec => "component/" + spec.Name)),
             context
         );
+        reply.Notes.Add(notes);
+        return reply;
+    }
+
+    public override async Task<CompareSecretsReply> CompareSecrets(CompareSecretsRequest request, ServerCallContext context)
+    {
+        var (state, actor) = await BeginProjectCallAsync(request.Component, context);
+        return await _projects.CompareAsync(state, request, actor, context.CancellationToken);
     }
 
     public override async Task<ListComponentsReply> ListComponents(ListComponentsRequest request, ServerCallContext context)
@@ -259,13 +279,35 @@ internal sealed class ComponentService(
     private IReadOnlyList<ComponentSpec> RequestedSpecs(IEnumerable<ComponentFile> files, FormerVersion? previous) =>
         ComponentRequests.Specs(host.RequireStore().Read().State, files, previous);
 
-    private Task<ApplyComponentsReply> ApplyAsync(ApplyComponentsRequest request, Model.Actor actor, CancellationToken cancel)
+    /// <summary>A leader of 0.5 would ignore the variables of a project, so all nodes must be upgraded.</summary>
+    private async Task<(Model.ClusterState State, Model.Actor Actor)> BeginProjectCallAsync(
+        string project,
+        ServerCallContext context
+    )
+    {
+        AuditLog.SetSubject(context, $"component/{ComponentRequests.Name(project)}");
+        InstanceNode.RequireOperator(host.RequireSession());
+        var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
+        UpgradedCluster.Require(view.State, CommandVersions.Sixth);
+        return (view.State, Caller.Identify(context, host.RequireSession().NodeName));
+    }
+
+    private async Task<ApplyComponentsReply> ApplyAsync(
+        ApplyComponentsRequest request,
+        Model.Actor actor,
+        CancellationToken cancel
+    )
     {
         var specs = RequestedSpecs(request.Files, request.Former);
         var cause = request.Former is { } previous ? $"component rollback to version {previous.Version}" : "component apply";
         var envelope = RequestIds.Envelope(request.RequestId, actor, cause);
         envelope.PutComponent = ComponentRequests.Put(host.RequireStore().Read().State, request, specs);
-        return PutAsync(envelope, specs, cancel);
+        if (request.Project is { } project)
+        {
+            await _projects.AddAsync(envelope.PutComponent, project, actor, cancel);
+        }
+
+        return await PutAsync(envelope, specs, cancel);
     }
 
     private Task<ApplyComponentsReply> ScaleAsync(ScaleComponentRequest request, Model.Actor actor, CancellationToken cancel)
@@ -303,6 +345,7 @@ internal sealed class ComponentService(
             Index = reply.Index,
             Components = { diffs.Select(ComponentMessages.ToProto) },
             Versions = { reply.Versions },
+            DeletedSecrets = { envelope.PutComponent.DeleteVars?.Deletes.Select(item => item.Key) ?? [] },
         };
     }
 

@@ -13,8 +13,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Lists, deletes and restores the copies of instance data that are stored on the nodes.</summary>
-internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes writes) : DataCopies.DataCopiesBase
+/// <summary>Lists, deletes and restores the copies of instance data.</summary>
+internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes writes, ClusterBackups backups)
+    : DataCopies.DataCopiesBase
 {
     private const string RestoreMethod = "/pryv.v1.DataCopies/RestoreCopy";
     private const string CloneMethod = "/pryv.v1.DataCopies/CreateClone";
@@ -22,8 +23,11 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
 
     private readonly InstanceReassigner _rehoming = new(host, leader);
 
+    private readonly Restores _restores = new(host, leader, writes, backups);
+
     public void Register()
     {
+        _restores.Register();
         writes.Register<RestoreCopyRequest>(
             RestoreMethod,
             RestoreCause,
@@ -31,12 +35,14 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             (request, envelope) =>
             {
                 var state = host.RequireSession().Store.Read().State;
-                var target = RestoreTarget(state, RequestParser.ParseInstance(request.Instance));
-                var source = new CopySource(new NodeId(request.NodeId), request.Id);
-                var job = RestoreJob.Create(
-                    AutomaticSwitchovers.OtherReplicas(state, target).Prepend(target.Instance),
-                    source.ToString(),
-                    isTest: false
+                var job = Restores.CreateJob(
+                    state,
+                    new RestoreSource
+                    {
+                        Instance = request.Instance,
+                        Id = request.Id,
+                        NodeId = request.NodeId,
+                    }
                 );
                 envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
                 envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
@@ -61,7 +67,29 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
     public override async Task<ListCopiesReply> ListCopies(ListCopiesRequest request, ServerCallContext context)
     {
         var session = host.RequireSession();
-        var list = await ClusterCopies.ListAsync(session, request.Component, request.Measure, context.CancellationToken);
+        var reply = await ListOnNodesAsync(session, request, context.CancellationToken);
+        if (request.WithBackups && reply.Backups is not null)
+        {
+            (var stored, reply.BackupError) = await backups.TryListAsync(context);
+            BackupMessages.AddTo(reply, request.Component, stored, DateTimeOffset.FromUnixTimeMilliseconds(session.Time.NowMs));
+        }
+
+        return reply;
+    }
+
+    public override Task<RestorePlan> PlanRestore(RestoreDataRequest request, ServerCallContext context) =>
+        _restores.PlanAsync(request, context);
+
+    public override Task<RestoreDataReply> Restore(RestoreDataRequest request, ServerCallContext context) =>
+        _restores.StartAsync(request, context);
+
+    public static async Task<ListCopiesReply> ListOnNodesAsync(
+        ClusterSession session,
+        ListCopiesRequest request,
+        CancellationToken cancel
+    )
+    {
+        var list = await ClusterCopies.ListAsync(session, request.Component, request.Measure, cancel);
         var state = session.Store.Read().State;
         var byInstance = list.Copies.ToLookup(copy => copy.Instance?.First);
         var reply = new ListCopiesReply { Backups = BackupPolicy(state) };
@@ -131,7 +159,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             throw Errors.Conflict($"Restoring a copy needs pryvd 0.5 on all nodes. Upgrade node {old.Name} first.");
         }
 
-        var instance = RestoreTarget(state, copy.Instance!.Value.First).Instance;
+        var instance = Restores.TargetOf(state, copy.Instance!.Value.First).Instance;
         var cause = request.Cause.Length > 0 ? request.Cause : RestoreCause;
         await _rehoming.EnsureAsync(instance, to: "", cause, mayLeave: false, context);
         request.Instance = instance.First.ToString();
@@ -185,16 +213,6 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             [var copy] => copy,
             _ => throw Errors.Conflict($"Several copies have the id {id}, so nothing was changed."),
         };
-
-    /// <summary>Returns the assignment of the instance's primary replica. The data is restored into that replica.</summary>
-    private static Assignment RestoreTarget(ClusterState state, InstanceId instance)
-    {
-        var target = BackupJob.SourceAssignment(state, instance)
-            ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale its component first.");
-        return target.Spec.KeepsData
-            ? target
-            : throw Errors.Invalid($"{instance} stores no data: its component has 'home: anywhere'.");
-    }
 
     private static bool CanFailOver(ClusterState state, DataCopy copy)
     {

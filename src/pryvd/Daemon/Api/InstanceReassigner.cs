@@ -30,14 +30,33 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
     /// <returns>True if the instance was assigned to a different node.</returns>
     /// <exception cref="RpcException">The node does not exist, the instance's data is on another node, or no node can host the
     /// instance.</exception>
-    public async Task<bool> EnsureAsync(InstanceId instance, string to, string cause, bool mayLeave, ServerCallContext context)
+    public Task<bool> EnsureAsync(InstanceId instance, string to, string cause, bool mayLeave, ServerCallContext context) =>
+        EnsureAsync(
+            instance,
+            to,
+            cause,
+            mayLeave,
+            Caller.Identify(context, host.RequireSession().NodeName),
+            context.Deadline,
+            context.CancellationToken
+        );
+
+    /// <summary>Assigns the instance for a request that may outlive its call.</summary>
+    public async Task<bool> EnsureAsync(
+        InstanceId instance,
+        string to,
+        string cause,
+        bool mayLeave,
+        Model.Actor actor,
+        DateTime deadline,
+        CancellationToken cancel
+    )
     {
         if (!IsNeeded(host.RequireSession().Store.Read().State, instance, to))
         {
             return false;
         }
 
-        var actor = Caller.Identify(context, host.RequireSession().NodeName);
         var request = new MoveInstanceRequest
         {
             Instance = instance.ToString(),
@@ -46,12 +65,8 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
             WithoutData = true,
             MayLeave = mayLeave,
         };
-        var reply = await leader.CallAsync<WriteReply>(MoveMethod, request, actor, context.Deadline, context.CancellationToken);
-        await WaitForJobAsync(
-            reply.Versions[0],
-            Deadline.FromCall(context.Deadline, Margin, DefaultTimeout),
-            context.CancellationToken
-        );
+        var reply = await leader.CallAsync<WriteReply>(MoveMethod, request, actor, deadline, cancel);
+        await WaitForJobAsync(reply.Versions[0], Deadline.FromCall(deadline, Margin, DefaultTimeout), cancel);
         return true;
     }
 

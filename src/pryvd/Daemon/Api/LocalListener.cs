@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Pryvd.Agent.Artifacts;
-using Pryvd.Agent.Images;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Rpc;
@@ -57,7 +56,6 @@ internal static class LocalListener
             .AddSingleton(health.Service)
             .AddSingleton(raft)
             .AddSingleton(new ClusterService(host, leader))
-            .AddSingleton(new ArtifactService(artifacts, new ImageExport(host, leader, artifacts)))
             .AddSingleton(new StreamRelay(host, state.Audit));
         var app = builder.BuildGrpcApp();
         app.MapGrpcService<ClusterService>();

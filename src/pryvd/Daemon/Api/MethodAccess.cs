@@ -39,6 +39,8 @@ internal static class MethodAccess
         "Cancel",
         "Change",
         "Commission",
+        // Comparing secrets changes nothing, but would let a reader guess their values.
+        "Compare",
         "Create",
         "Decide",
         "Decommission",

@@ -40,9 +40,16 @@ public sealed class Reads(NodeHost host)
     }
 
     /// <summary>Waits until this node has applied every write that was acknowledged before the call.</summary>
-    public static async Task ConfirmAsync(ClusterSession session, ServerCallContext context)
+    public static Task ConfirmAsync(ClusterSession session, ServerCallContext context) =>
+        ConfirmAsync(session, context, context.Deadline);
+
+    /// <summary>Confirms a read for a slow call, whose long deadline is not meant for waiting for a leader.</summary>
+    public static Task ConfirmPromptlyAsync(ClusterSession session, ServerCallContext context) =>
+        ConfirmAsync(session, context, new[] { context.Deadline, DateTime.UtcNow + DefaultTimeout }.Min());
+
+    private static async Task ConfirmAsync(ClusterSession session, ServerCallContext context, DateTime until)
     {
-        var deadline = Deadline.FromCall(context.Deadline, 2 * RetryDelay, DefaultTimeout);
+        var deadline = Deadline.FromCall(until, 2 * RetryDelay, DefaultTimeout);
         while (true)
         {
             try

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Images;
 using Pryvd.Membership;
 
 namespace Pryvd.Api;
@@ -18,6 +19,7 @@ internal sealed class StateServices
     private readonly EventService _events;
     private readonly SnapshotService _snapshots;
     private readonly ComponentService _components;
+    private readonly ArtifactService _artifacts;
     private readonly RouteService _routes;
     private readonly MetricsService _metrics;
     private readonly NetworkService _network;
@@ -47,7 +49,17 @@ internal sealed class StateServices
         _vars = new VarService(reads, writes, watches, new Secrets(host, leader, Audit));
         _events = new EventService(reads, watches);
         _snapshots = new SnapshotService(host, bounds);
-        _components = new ComponentService(host, leader, reads, writes, watches, new RollbackArtifacts(host, artifacts), Audit);
+        _artifacts = new ArtifactService(artifacts, new ImageExport(host, leader, artifacts));
+        _components = new ComponentService(
+            host,
+            leader,
+            reads,
+            writes,
+            watches,
+            new RollbackArtifacts(host, artifacts),
+            _artifacts,
+            Audit
+        );
         _routes = new RouteService(host, watches);
         _metrics = new MetricsService(host);
         _network = new NetworkService(host, reads, writes);
@@ -55,8 +67,9 @@ internal sealed class StateServices
         _exec = new ExecService(host, Audit);
         _jobs = new JobService(host, leader, reads, writes, watches, _logs);
         _users = new UserService(host, leader, reads, writes, watches);
-        _backups = new BackupService(host, leader, writes);
-        _copies = new DataCopyService(host, leader, writes);
+        var backups = new ClusterBackups(host, leader);
+        _backups = new BackupService(host, leader, writes, backups);
+        _copies = new DataCopyService(host, leader, writes, backups);
         _receivers = new ReceiverService(host, leader);
     }
 
@@ -85,6 +98,7 @@ internal sealed class StateServices
             .AddSingleton(_events)
             .AddSingleton(_snapshots)
             .AddSingleton(_components)
+            .AddSingleton(_artifacts)
             .AddSingleton(_routes)
             .AddSingleton(_metrics)
             .AddSingleton(_network)

@@ -92,6 +92,36 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// </summary>
     public const int MaxEmbeddedFiles = 32;
 
+    /// <summary>Returns an environment that consists of the given texts, keyed by their paths. It never reads a disk.</summary>
+    public static ComposeEnvironment FromTexts(string project, IReadOnlyDictionary<string, string> texts)
+    {
+        static string Key(string path) => ProjectPath.Clean($"/project/{path}");
+
+        var files = texts.DistinctBy(file => Key(file.Key)).ToDictionary(file => Key(file.Key), file => file.Value);
+        IReadOnlyList<string> FilesIn(string folder) =>
+            [
+                .. files
+                    .Keys.Where(key => key.StartsWith($"{Key(folder)}/", StringComparison.Ordinal))
+                    .Order(StringComparer.Ordinal)
+                    .Select(key => folder.TrimEnd('/') + key[Key(folder).Length..]),
+            ];
+        string? Read(string path) => path.StartsWith('/') ? null : files.GetValueOrDefault(Key(path));
+        bool? IsFile(string path)
+        {
+            if (Read(path) is not null)
+            {
+                return true;
+            }
+
+            return !path.StartsWith('/') && FilesIn(path).Count > 0 ? false : null;
+        }
+
+        return new ComposeEnvironment(name => name == "COMPOSE_PROJECT_NAME" ? project : null, Read, IsFile)
+        {
+            FilesIn = FilesIn,
+        };
+    }
+
     internal LocalContent ContentOf(string path) =>
         Inspect?.Invoke(path) ?? new LocalContent(IsFile(path) == true ? 1 : FilesIn(path).Count);
 

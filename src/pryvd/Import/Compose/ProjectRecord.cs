@@ -1,3 +1,6 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
@@ -8,9 +11,23 @@ namespace Pryvd.Specs.Compose;
 /// <param name="Folder">The project's folder on that machine.</param>
 /// <param name="Sources">The subfolders, keyed by <c>volume:NAME</c>, an absolute path, or a path in the project's
 /// folder.</param>
-public sealed record ProjectRecord(string Machine, string Folder, IReadOnlyDictionary<string, RecordedFolder> Sources)
+public sealed partial record ProjectRecord(string Machine, string Folder, IReadOnlyDictionary<string, RecordedFolder> Sources)
 {
     public static readonly ProjectRecord None = new("", "", new Dictionary<string, RecordedFolder>());
+
+    /// <exception cref="JsonException">The text is not a record.</exception>
+    public static ProjectRecord Parse(string json) =>
+        JsonSerializer.Deserialize(json, ProjectRecordFormat.Default.ProjectRecord) ?? throw new JsonException("it is null");
+
+    public string ToJson() => JsonSerializer.Serialize(this, ProjectRecordFormat.Default.ProjectRecord);
+
+    [JsonSourceGenerationOptions(
+        PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+        RespectRequiredConstructorParameters = true,
+        RespectNullableAnnotations = true
+    )]
+    [JsonSerializable(typeof(ProjectRecord))]
+    private sealed partial class ProjectRecordFormat : JsonSerializerContext;
 }
 
 /// <summary>The subfolder of an instance's data folder that holds a compose volume or host path.</summary>

@@ -5,13 +5,16 @@ namespace Pryvd.Backup;
 /// <summary>
 /// Lists, restores and deletes the backups in a repository. Needs no daemon, so it also works after the cluster is lost.
 /// </summary>
-public sealed class BackupCatalog(Repository repository)
+public sealed class BackupCatalog(Repository repository) : IBackupCatalog
 {
     /// <summary>Maximum number of backup ids on one command line.</summary>
     private const int MaxIdsPerCall = 500;
 
     /// <summary>How long the repository may take to respond.</summary>
     public TimeSpan OpenTimeout { get; init; } = Restic.OpenTimeout;
+
+    public static IBackupCatalog Open(Repository repository, TimeSpan? timeout) =>
+        new BackupCatalog(repository) { OpenTimeout = timeout ?? Restic.OpenTimeout };
 
     /// <summary>Lists all backups, newest first.</summary>
     /// <exception cref="ResticException">The repository cannot be read.</exception>

@@ -2,7 +2,7 @@
 
 import { get, post } from './api.js';
 import { componentOf } from './cluster.js';
-import { count, h, visible } from './dom.js';
+import { clock, count, h, visible } from './dom.js';
 import { readable, updateOf } from './states.js';
 
 const STALE = { 'mode.stale': true };
@@ -10,8 +10,24 @@ const STALE = { 'mode.stale': true };
 // Returns the action buttons for an object, or none for a read-only user.
 export const actions = (kind, thing, cluster) => {
   const offered = cluster.mayChange ? OF[kind](thing, cluster).filter(Boolean) : [];
-  return offered.length === 0 ? [] : [h('div', { class: 'actions' }, offered.map(action => h('button', { type: 'button', onclick: () => (action.open ? action.open().catch(failure => alert(visible(failure.message))) : ask(action)) }, action.label)))];
+  return offered.length === 0 ? [] : [h('div', { class: 'actions' }, offered.map(action => h('button', { type: 'button', onclick: event => choose(action, event.target) }, action.label)))];
 };
+
+// Preparing a dialog can take seconds, and a second click must not open a second one.
+async function choose(action, button) {
+  if (button.ariaBusy) {
+    return;
+  }
+
+  button.ariaBusy = 'true';
+  try {
+    await (action.open ? action.open() : ask(action));
+  } catch (failure) {
+    alert(visible(failure.message));
+  } finally {
+    button.ariaBusy = null;
+  }
+}
 
 const change = (target, what) => () => post('Components/ChangeComponent', { target, change: what });
 
@@ -73,6 +89,7 @@ const OF = {
       },
     ];
   },
+  copy: copy => [canRestore(copy) && { label: 'Restore', open: () => restore(copy) }],
   alert: ({ subject }) => [{
     label: 'Acknowledge', text: `The data losses and the ended incidents of ${subject} are removed from the alerts. No data is changed.`,
     command: `pryvd alert acknowledge ${subject}`, does: () => post('Receivers/AcknowledgeAlerts', { names: [subject] }),
@@ -95,6 +112,21 @@ function scale({ name, specJson }) {
     text: ({ count: wanted }) => `${name} has ${count(now, 'instance')} now${Number(wanted) === now ? '' : `, and ${wanted} then`}. ${Number(wanted) > now && home !== 'anywhere' ? 'New instances start with an empty folder; they are not copies of the others.' : Number(wanted) < now ? 'The last ones stop, and their data stays on their nodes.' : ''}`,
     command: ({ count: wanted }) => `pryvd component scale ${name}=${wanted}`, does: ({ count: wanted }) => post('Components/ScaleComponent', { name, count: Number(wanted) }),
   };
+}
+
+const canRestore = ({ role, complete, hasMarker, timeMs }) => role === 'backup' || (['history', 'pre_update', 'retired'].includes(role) && complete && hasMarker && Number(timeMs) > 0);
+
+async function restore({ id, instance, nodeId, role, timeMs }) {
+  const { warnings, obstacles } = await post('DataCopies/PlanRestore', { target: instance, copy: id, acceptWarnings: true });
+  if (obstacles.length > 0) {
+    throw new Error(obstacles[0].message);
+  }
+
+  const effect = `${instance} restarts with the ${role === 'backup' ? 'backup' : 'copy'} from ${clock(timeMs)}. Later writes will be missing. The current data is kept for a day.`;
+  ask({
+    label: 'Restore', text: [effect, ...warnings.map(({ message }) => message)].join(' '), command: `pryvd data restore ${id}`, isJob: true,
+    does: async () => ({ versions: (await post('DataCopies/Restore', { sources: [{ instance, id, nodeId }] })).jobs }),
+  });
 }
 
 async function rollBack(name) {

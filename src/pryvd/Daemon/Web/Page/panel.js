@@ -4,6 +4,7 @@ import { actions } from './actions.js';
 import { alertsOn, drawAlert, hasEnded, idOf, nameOf, periodOf, safetyOf } from './alerts.js';
 import { ApiError, get, stream } from './api.js';
 import { componentOf } from './cluster.js';
+import { copyList } from './copies.js';
 import { clock, count, duration, h, mark, since, visible } from './dom.js';
 import { showCharts, usageOfInstances } from './figures.js';
 import { lineOf, logForm, showLine } from './logs.js';
@@ -244,6 +245,7 @@ const PAST = {
 
 // Fetched once.
 const MORE = {
+  component: async (name, host, signal, cluster) => host.append(copyList(name, signal, cluster)),
   host: (name, host, signal) => showCharts(`host/${name}`, host, signal),
   node: (name, host, signal) => showCharts(`node/${name}`, host, signal),
   async instance(id, host, signal, cluster) {

@@ -51,7 +51,7 @@ public sealed partial record BackupTaskSpec
     /// </summary>
     public string Beside { get; init; } = "";
 
-    /// <summary>Path of the file that describes the previous backup (<see cref="Snapshots.LastBackupRecord"/>).</summary>
+    /// <summary>Path of the file that describes the previous backup.</summary>
     public string Before { get; init; } = "";
 
     /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>

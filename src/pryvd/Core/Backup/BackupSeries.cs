@@ -31,6 +31,7 @@ internal sealed class BackupSeries
         var ordered = copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal);
         _entries = [.. ordered.Select(copy => (copy.Time, (StoredBackup?)copy))];
         Newest = _entries[^1].Copy!;
+        NewestConsistent = ordered.LastOrDefault(copy => copy.IsPointInTime != false);
         _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (StoredBackup?)null)));
     }
 
@@ -45,6 +46,8 @@ internal sealed class BackupSeries
     public required TimeSpan MinAgeOfNewest { get; init; }
 
     private StoredBackup Newest { get; }
+
+    private StoredBackup? NewestConsistent { get; }
 
     public void AddScheduled(DateTimeOffset time)
     {
@@ -87,6 +90,13 @@ internal sealed class BackupSeries
             }
         }
 
+        // An inconsistent backup may be unusable, so it never replaces the last consistent one.
+        var lastConsistent = _entries.FindLastIndex(entry => entry.Time <= now && entry.Copy?.IsPointInTime != false);
+        if (lastConsistent >= 0)
+        {
+            isKept[lastConsistent] = true;
+        }
+
         // Keep the newest backup until all older ones have expired, because it is the most useful. Placeholders count towards the
         // retention limits, and could otherwise make it expire first.
         var keepsNewest =
@@ -96,7 +106,8 @@ internal sealed class BackupSeries
         var kept = new List<(DateTimeOffset, StoredBackup?)>(_entries.Count + 1);
         foreach (var (index, entry) in _entries.Index())
         {
-            if (isKept[index] || (keepsNewest && ReferenceEquals(entry.Copy, Newest)))
+            var isNewest = entry.Copy is { } copy && (ReferenceEquals(copy, Newest) || ReferenceEquals(copy, NewestConsistent));
+            if (isKept[index] || (keepsNewest && isNewest))
             {
                 kept.Add(entry);
             }

@@ -40,7 +40,7 @@ public sealed record StoredBackup(
     /// <summary>
     /// Whether unreadable files are missing from the backup. Such a backup is restored only when requested by id.
     /// </summary>
-    public bool IsIncomplete { get; private init; }
+    public bool IsIncomplete { get; init; }
 
     /// <summary>Tag of a backup whose files are all from the same point in time.</summary>
     public const string PointInTimeTag = ConsistencyTag + "one";
@@ -53,7 +53,7 @@ public sealed record StoredBackup(
     /// <summary>
     /// Whether all files in the backup are from the same point in time. Null for backups from releases that did not record this.
     /// </summary>
-    public bool? IsPointInTime { get; private init; }
+    public bool? IsPointInTime { get; init; }
 
     /// <summary>Number of segments in user/COMPONENT/NAME.</summary>
     private const int UserPathSegments = 3;
@@ -62,6 +62,10 @@ public sealed record StoredBackup(
     private const string NodeTag = "node:";
     private const string GenerationTag = "generation:";
     private const string SizeTag = "size:";
+
+    /// <summary>Whether this is a backup of the given subject, or of an instance of the given component. Empty matches all.</summary>
+    public bool IsOf(string name) =>
+        name.Length == 0 || Subject == name || Subject.StartsWith($"{name}/", StringComparison.Ordinal);
 
     public string ShortId => Id[..Math.Min(8, Id.Length)];
 

@@ -1,0 +1,85 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Operations;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>The backups in a repository. The daemon lists and deletes them, unless --place is given or the daemon runs 0.5.</summary>
+/// <param name="OwnCluster">The name under which the cluster stores backups, or null with --place.</param>
+/// <param name="Direct">The repository, if this machine has opened it itself.</param>
+internal sealed record BackupListing(IReadOnlyList<StoredBackup> All, string? OwnCluster, IBackupCatalog? Direct)
+{
+    /// <summary>Pruning rewrites parts of the repository, which can take hours.</summary>
+    private static readonly TimeSpan DeleteTimeout = TimeSpan.FromDays(1);
+
+    public static async Task<BackupListing> ReadAsync(Call call, BackupLocationOptions location)
+    {
+        if (location.ExplicitLocation(call) is not null)
+        {
+            return await ReadDirectlyAsync(call, location);
+        }
+
+        try
+        {
+            var reply = await call.Once(
+                options => call.Daemon.Backups.ListBackupsAsync(new ListBackupsRequest(), options),
+                Call.DefaultLongTimeout
+            );
+            return new BackupListing([.. reply.Backups.Select(BackupMessages.FromProto)], reply.Cluster, null);
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
+        {
+            return await ReadDirectlyAsync(call, location);
+        }
+    }
+
+    public static async Task<BackupListing> ReadDirectlyAsync(Call call, BackupLocationOptions location, bool mayRunOnNode = true)
+    {
+        var catalog = BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call, mayRunOnNode));
+        return new BackupListing(await catalog.ListAsync(call.Stop), await location.ClusterAsync(call), catalog);
+    }
+
+    /// <summary>Deletes backups. The last good copy of an instance needs --accept-loss, or a second confirmation.</summary>
+    public async Task DeleteAsync(Call call, IReadOnlyList<StoredBackup> backups, bool yes, bool acceptLoss)
+    {
+        if (await TryDeleteAsync(call, backups, acceptLoss) is not { } loss)
+        {
+            return;
+        }
+
+        if (yes || acceptLoss)
+        {
+            throw new CliException(ExitCode.Conflict, $"Nothing was deleted. {loss}", "add --accept-loss to delete it anyway");
+        }
+
+        await Question.Confirm(call, yes: false, loss);
+        await DeleteAsync(call, backups, yes: true, acceptLoss: true);
+    }
+
+    /// <returns>The loss that prevented the deletion, or null on success.</returns>
+    private async Task<string?> TryDeleteAsync(Call call, IReadOnlyList<StoredBackup> backups, bool acceptLoss)
+    {
+        if (Direct is not null)
+        {
+            var loss = acceptLoss || OwnCluster is null ? null : await new LegacyBackups(call).FindLossAsync(backups, All);
+            if (loss is null)
+            {
+                await Direct.DeleteAsync(backups, line => Report.Note(call.Terminal, line), call.Stop);
+            }
+
+            return loss;
+        }
+
+        try
+        {
+            var request = new DeleteBackupsRequest { Ids = { backups.Select(backup => backup.Id) }, AcceptLoss = acceptLoss };
+            await call.Daemon.Backups.DeleteBackupsAsync(request, call.StreamOptions(DeleteTimeout));
+            return null;
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.Aborted)
+        {
+            return failure.Status.Detail;
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using Pryvd.Backup;
+
+namespace Pryvd.Model.Copies;
+
+/// <summary>A copy on a node or a backup, with the properties that decide whether it is restored.</summary>
+public sealed record RestoreCandidate(string Id, long TimeMs)
+{
+    /// <summary>The copy contains no write from after this time.</summary>
+    public long LatestTimeMs { get; init; } = TimeMs;
+
+    public bool IsComplete { get; init; } = true;
+
+    public bool IsConsistent { get; init; } = true;
+
+    /// <summary>The cluster that made the backup, or empty for this cluster.</summary>
+    public string OtherCluster { get; init; } = "";
+
+    /// <param name="ownCluster">The name under which this cluster stores backups, or null outside a cluster.</param>
+    public static RestoreCandidate From(StoredBackup backup, string? ownCluster) =>
+        new(backup.Id, backup.Time.ToUnixTimeMilliseconds())
+        {
+            IsComplete = !backup.IsIncomplete,
+            IsConsistent = backup.IsPointInTime != false,
+            OtherCluster = backup.Cluster == ownCluster ? "" : backup.Cluster,
+        };
+}
+
+/// <param name="AtMs">The time to return to, or null for the newest data.</param>
+/// <param name="Id">The start of the id of the copy that an operator chose, or empty.</param>
+public sealed record RestoreQuery(long NowMs, long? AtMs, string Id = "")
+{
+    /// <summary>The known times at which the data was replaced, for example by an earlier restore.</summary>
+    public IReadOnlyList<long> ReplacedMs { get; init; } = [];
+}
+
+/// <param name="Codes">The warnings about the copy, or the reason why there is none.</param>
+public sealed record RestoreChoice(RestoreCandidate? Copy, IReadOnlyList<string> Codes);

@@ -1,0 +1,37 @@
+namespace Pryvd.Model.Copies;
+
+/// <summary>The codes of a restore's warnings and obstacles. They are part of the API.</summary>
+public static class RestoreCodes
+{
+    public const string Incomplete = "incomplete";
+    public const string Inconsistent = "inconsistent";
+    public const string Replaced = "replaced";
+    public const string OtherCluster = "other_cluster";
+    public const string NewerInconsistent = "newer_inconsistent";
+    public const string NewerData = "newer_data";
+    public const string MovedUsers = "moved_users";
+    public const string Unlisted = "unlisted";
+    public const string NoInstance = "no_instance";
+    public const string NoCopy = "no_copy";
+    public const string SeveralClusters = "several_clusters";
+    public const string NotStarted = "not_started";
+
+    /// <summary>Whether a copy with this warning is restored only if the caller accepts warnings.</summary>
+    public static bool NeedsConsent(string code) => code is Incomplete or Inconsistent or Replaced or OtherCluster;
+
+    /// <summary>Explains a code of <see cref="CopyPolicy.ChooseForRestore"/>.</summary>
+    public static string Explain(string code, string subject) =>
+        code switch
+        {
+            Incomplete => $"The backup of {subject} is incomplete: files that could not be read are missing.",
+            Inconsistent =>
+                $"The backup of {subject} is inconsistent: its files were read while they were being written, so a database in it may be corrupt.",
+            Replaced => $"The data of {subject} was replaced after the copy was made, for example by another restore.",
+            OtherCluster => $"The backup of {subject} was made by another cluster.",
+            NewerInconsistent => $"A newer backup of {subject} is skipped because it is inconsistent; "
+                + $"'pryvd backup list {subject}' shows it, and it can be selected by its id.",
+            SeveralClusters => $"The repository contains backups of {subject} from several clusters; select one by its id.",
+            NoCopy => $"No matching copy or backup exists of {subject}.",
+            _ => throw new ArgumentOutOfRangeException(nameof(code)),
+        };
+}

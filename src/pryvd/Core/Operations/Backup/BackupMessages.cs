@@ -1,0 +1,104 @@
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Operations;
+
+/// <summary>Converts backups to and from the messages of the API.</summary>
+public static class BackupMessages
+{
+    public const string Role = "backup";
+
+    public static BackupInfo ToProto(StoredBackup backup)
+    {
+        var info = new BackupInfo
+        {
+            Id = backup.Id,
+            Subject = backup.Subject,
+            Cluster = backup.Cluster,
+            Node = backup.Node,
+            Generation = backup.Generation,
+            TimeMs = backup.Time.ToUnixTimeMilliseconds(),
+            Incomplete = backup.IsIncomplete,
+        };
+        if (backup.Size is { } bytes)
+        {
+            info.Bytes = bytes;
+        }
+
+        if (backup.IsPointInTime is { } isConsistent)
+        {
+            info.Consistent = isConsistent;
+        }
+
+        return info;
+    }
+
+    public static StoredBackup FromProto(BackupInfo info) =>
+        new(
+            info.Id,
+            info.Subject,
+            info.Cluster,
+            info.Node,
+            info.Generation,
+            DateTimeOffset.FromUnixTimeMilliseconds(info.TimeMs),
+            info.HasBytes ? info.Bytes : null
+        )
+        {
+            IsIncomplete = info.Incomplete,
+            IsPointInTime = info.HasConsistent ? info.Consistent : null,
+        };
+
+    public static CopyInfo ToCopy(StoredBackup backup)
+    {
+        var copy = new CopyInfo
+        {
+            Id = backup.ShortId,
+            Instance = backup.Subject,
+            Role = Role,
+            Reason = CopyCodes.Format(CopyReason.None),
+            TimeMs = backup.Time.ToUnixTimeMilliseconds(),
+            Complete = !backup.IsIncomplete,
+            Inconsistent = backup.IsPointInTime == false,
+        };
+        if (backup.Size is { } bytes)
+        {
+            copy.Bytes = bytes;
+        }
+
+        return copy;
+    }
+
+    /// <summary>Adds the cluster's backups of instances to a list of copies, with their expiry times.</summary>
+    /// <param name="component">Empty for all components.</param>
+    public static void AddTo(ListCopiesReply list, string component, IEnumerable<StoredBackup> stored, DateTimeOffset now)
+    {
+        var policy = list.Backups;
+        var own = stored.Where(backup => backup.Cluster == policy.Cluster).ToList();
+        var settings = new BackupSettings
+        {
+            To = "",
+            Keep = policy.Keep,
+            Schedule = policy.Schedule,
+            ScheduleSetMs = 0,
+            Rate = 0,
+        };
+        var expiry = Retention.ExpiryTimes(settings, own, new BackupSubjects(policy.Scheduled, policy.Unscheduled), now);
+        var copies = list.Copies.ToList();
+        foreach (var backup in own.Where(backup => backup.IsOf(component) && InstanceId.TryParse(backup.Subject, out _)))
+        {
+            var copy = ToCopy(backup);
+            if (expiry.TryGetValue(backup.Id, out var expires))
+            {
+                copy.ExpiresMs = expires.ToUnixTimeMilliseconds();
+            }
+
+            copies.Add(copy);
+        }
+
+        list.Copies.Clear();
+        list.Copies.Add(copies.OrderByDescending(copy => copy.TimeMs));
+    }
+}

@@ -1,0 +1,179 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Component = Pryv.V1.Component;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Applies <see cref="CopyPolicy.ChooseForRestore"/> to all instances of a request. The inputs are messages of the API, so that the
+/// command line can make the same plan for a daemon of 0.5.
+/// </summary>
+public sealed class RestorePlanner(
+    RestoreDataRequest request,
+    ListCopiesReply onNodes,
+    IReadOnlyList<StoredBackup> backups,
+    long nowMs
+)
+{
+    /// <summary>The copies that never change. A standby could be synced between the choice and the restore.</summary>
+    private static readonly string[] FixedRoles =
+    [
+        .. new[] { CopyRole.History, CopyRole.PreUpdate, CopyRole.Retired }.Select(CopyCodes.Format),
+    ];
+
+    public static RestoreSource SourceOf(CopyInfo copy) =>
+        new()
+        {
+            Instance = copy.Instance,
+            Id = copy.Id,
+            NodeId = copy.NodeId,
+        };
+
+    public static RestoreNotice Notice(string code, string instance, string message) =>
+        new()
+        {
+            Code = code,
+            Instance = instance,
+            Message = message,
+        };
+
+    public RestorePlan Plan(IEnumerable<Component> components)
+    {
+        var plan = new RestorePlan();
+        WarnOfUnlisted(plan);
+        foreach (var component in components)
+        {
+            var instances = component.Instances.GroupBy(LostData.SubjectOf).Where(IsSelected).ToList();
+            instances.ForEach(replicas => AddInstance(plan, replicas.Key, replicas.FirstOrDefault(LostData.NeedsRestore)));
+            if (instances.Count > 0 && JsonNode.Parse(component.SpecJson)?["hooks"]?[HookNames.Import] is not null)
+            {
+                var warning =
+                    $"Users of {component.Name} who have moved to another instance since then will have no data at all in "
+                    + "the restored instances. Save each of them first with 'pryvd backup create --user NAME'.";
+                plan.Warnings.Add(Notice(RestoreCodes.MovedUsers, "", warning));
+            }
+        }
+
+        if (!request.Lost && plan.Copies.Count + plan.Obstacles.Count == 0)
+        {
+            var message =
+                $"There is no instance of '{Clip.To(request.Target, Names.MaxName)}'; "
+                + "'pryvd component list' shows the existing ones.";
+            plan.Obstacles.Add(Notice(RestoreCodes.NoInstance, "", message));
+        }
+
+        return plan;
+    }
+
+    /// <summary>The copies of a service on other nodes, such as shop.web/0, have no data, and the target 'shop' omits them.</summary>
+    private bool IsSelected(IGrouping<string, Instance> replicas) =>
+        request.Lost
+            ? replicas.Any(LostData.NeedsRestore)
+            : replicas.Key == request.Target || replicas.Key.Split('/')[0] == request.Target;
+
+    private void WarnOfUnlisted(RestorePlan plan)
+    {
+        var nodes = onNodes
+            .Unlisted.Where(node => node.Reason != CopyCodes.Format(UnlistedReason.Removed))
+            .Select(node => node.Node)
+            .ToList();
+        if (nodes.Count > 0 && !request.OnlyBackups)
+        {
+            plan.Warnings.Add(
+                Notice(RestoreCodes.Unlisted, "", $"The copies on {string.Join(", ", nodes)} could not be listed.")
+            );
+        }
+
+        if (onNodes.BackupError.Length > 0)
+        {
+            plan.Warnings.Add(Notice(RestoreCodes.Unlisted, "", $"The backups are not considered: {onNodes.BackupError}"));
+        }
+    }
+
+    private void AddInstance(RestorePlan plan, string instance, Instance? lost)
+    {
+        if (lost is not null && LostData.DescribeNewerData(lost, ClusterTimeText.Format) is { } newer)
+        {
+            if (request.Lost)
+            {
+                plan.Obstacles.Add(
+                    Notice(
+                        RestoreCodes.NewerData,
+                        instance,
+                        $"{lost.Id} is not restored from a backup, because newer data exists: {newer}."
+                    )
+                );
+                return;
+            }
+
+            plan.Warnings.Add(Notice(RestoreCodes.NewerData, instance, $"For {lost.Id}, newer data exists: {newer}."));
+        }
+
+        var candidates = CandidatesOf(instance);
+        var choice = CopyPolicy.ChooseForRestore([.. candidates.Keys], QueryOf(instance));
+        if (choice.Copy is null || (!request.AcceptWarnings && choice.Codes.Any(RestoreCodes.NeedsConsent)))
+        {
+            plan.Obstacles.Add(Notice(choice.Codes[0], instance, ExplainObstacle(choice.Codes[0], instance, candidates.Keys)));
+            return;
+        }
+
+        plan.Copies.Add(candidates[choice.Copy]);
+        plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
+    }
+
+    private Dictionary<RestoreCandidate, CopyInfo> CandidatesOf(string instance)
+    {
+        var candidates = new Dictionary<RestoreCandidate, CopyInfo>();
+        foreach (var copy in request.OnlyBackups ? [] : FixedCopiesOf(instance))
+        {
+            candidates[new RestoreCandidate(copy.Id, copy.TimeMs) { LatestTimeMs = Math.Max(copy.TimeMs, copy.LatestTimeMs) }] =
+                copy;
+        }
+
+        foreach (var backup in backups.Where(backup => backup.Subject == instance))
+        {
+            candidates[RestoreCandidate.From(backup, onNodes.Backups?.Cluster)] = new CopyInfo(BackupMessages.ToCopy(backup))
+            {
+                Id = backup.Id,
+            };
+        }
+
+        return candidates;
+    }
+
+    private IEnumerable<CopyInfo> FixedCopiesOf(string instance) =>
+        onNodes.Copies.Where(copy =>
+            copy.Instance == instance
+            && copy is { Complete: true, HasMarker: true, TimeMs: > 0 }
+            && FixedRoles.Contains(copy.Role)
+        );
+
+    /// <summary>The cluster records only the latest replacement. Earlier ones are known from the data that they replaced.</summary>
+    private RestoreQuery QueryOf(string instance)
+    {
+        var replaced = FixedCopiesOf(instance).Where(copy => copy.Reason == CopyCodes.Format(CopyReason.Replaced));
+        return new RestoreQuery(nowMs, request.HasAtMs ? request.AtMs : null, request.Copy)
+        {
+            ReplacedMs = [.. replaced.Select(copy => copy.TimeMs), onNodes.ReplacedMs.GetValueOrDefault(instance)],
+        };
+    }
+
+    private string ExplainObstacle(string code, string instance, IEnumerable<RestoreCandidate> candidates)
+    {
+        if (!request.HasAtMs)
+        {
+            return RestoreCodes.Explain(code, instance);
+        }
+
+        var oldestMs = candidates.Select(copy => copy.LatestTimeMs).DefaultIfEmpty().Min();
+        var reason =
+            oldestMs > request.AtMs
+                ? $"The oldest copy is from {ClusterTimeText.Format(oldestMs)}."
+                : RestoreCodes.Explain(code, instance);
+        return $"There is no copy of {instance} from {ClusterTimeText.Format(request.AtMs)} or before that can be used. {reason}";
+    }
+}

@@ -1,0 +1,102 @@
+using System.Threading.Channels;
+using Grpc.Core;
+using Pryvd.Agent.Drivers;
+using Pryvd.Backup;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Model;
+
+namespace Pryvd.Api;
+
+/// <summary>Reads and deletes backups in the cluster's repository for API calls. The key never leaves the daemon.</summary>
+internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
+{
+    /// <summary>Each listing starts restic, and callers without write access can ask for one.</summary>
+    private const int MaxConcurrentListings = 2;
+
+    /// <summary>The status of a call that failed because of the repository.</summary>
+    private const StatusCode RepositoryFailure = StatusCode.Unknown;
+
+    private readonly Channel<bool> _listings = Channel.CreateBounded<bool>(MaxConcurrentListings);
+
+    public async Task<IReadOnlyList<StoredBackup>> ListAsync(ServerCallContext context)
+    {
+        await _listings.Writer.WriteAsync(true, context.CancellationToken);
+        try
+        {
+            return await (await OpenAsync(context)).ListAsync(context.CancellationToken);
+        }
+        catch (ResticException failure)
+        {
+            throw new RpcException(new Status(RepositoryFailure, failure.Message));
+        }
+        finally
+        {
+            _listings.Reader.TryRead(out _);
+        }
+    }
+
+    /// <summary>Returns a failure as a value, because the copies on the nodes are useful without the repository.</summary>
+    public async Task<(IReadOnlyList<StoredBackup> Backups, string Error)> TryListAsync(ServerCallContext context)
+    {
+        try
+        {
+            return (await ListAsync(context), "");
+        }
+        catch (RpcException failure) when (!context.CancellationToken.IsCancellationRequested)
+        {
+            return ([], failure.Status.Detail);
+        }
+    }
+
+    /// <summary>Continues if the caller disconnects, so that the data is pruned and the audit log gets the outcome.</summary>
+    public async Task DeleteAsync(IEnumerable<StoredBackup> backups, ServerCallContext context)
+    {
+        try
+        {
+            await (await OpenAsync(context)).DeleteAsync(backups, _ => { }, CancellationToken.None);
+        }
+        catch (ResticException failure)
+        {
+            throw new RpcException(new Status(RepositoryFailure, failure.Message));
+        }
+    }
+
+    private async Task<BackupCatalog> OpenAsync(ServerCallContext context)
+    {
+        var session = host.RequireSession();
+        InstanceNode.RequireOperator(session);
+        var vars = session.Store.Read().State.Vars;
+        var location = BackupSettings.From(vars).To;
+        if (location.Length == 0)
+        {
+            throw new ResticException(
+                "The cluster has no backup location yet. Set one with 'pryvd backup setup', or add --place to use the "
+                    + "backups of another cluster."
+            );
+        }
+
+        // Restic keeps its cache in the home folder, which systemd does not name to a service.
+        var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal)
+        {
+            ["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile),
+        };
+        var decryptor = new SecretDecryptor(host, leader);
+        var caller = Caller.Identify(context, session.NodeName);
+        foreach (var (name, item) in BackupSettings.Environment(vars))
+        {
+            var json = item.IsSecret
+                ? (await decryptor.OpenAsync([item], caller, DateTime.MaxValue, context.CancellationToken))[0]
+                : item.Json;
+            environment[name] = ExtraVar.Unquote(json);
+        }
+
+        // Restic gives up before the caller does, so that the reply can name the reason.
+        var remaining = Deadline.FromCall(context.Deadline, TimeSpan.Zero, 2 * Restic.OpenTimeout).Remaining;
+        var stream = $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {Path.GetFullPath(host.Options.Socket)}";
+        return new BackupCatalog(BackupLocations.Open(location, environment, rate: 0, session.NodeName, stream))
+        {
+            OpenTimeout = new[] { remaining * 0.8, Restic.OpenTimeout }.Min(),
+        };
+    }
+}

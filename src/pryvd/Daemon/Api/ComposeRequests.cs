@@ -1,0 +1,124 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Images;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Rpc;
+using Pryvd.Specs;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Api;
+
+/// <summary>Converts the compose text of a request to the component file and the variables that the command line would send.</summary>
+internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService artifacts)
+{
+    private const string FileName = "compose.yaml";
+
+    /// <summary>Replaces the compose text in the request, and returns the notes of the conversion.</summary>
+    public async Task<IEnumerable<string>> ConvertAsync(
+        ClusterState state,
+        ApplyComponentsRequest request,
+        Model.Actor actor,
+        ServerCallContext context
+    )
+    {
+        if (request.Project is not null || request.Former is not null)
+        {
+            throw Errors.Invalid("'compose' cannot be combined with 'project' or 'former'.");
+        }
+
+        var source = request.Compose;
+        var name = ComponentRequests.Name(source.Name);
+        var stored = await projects.ValuesAsync(
+            state.Vars.InScope(VarScope.ForComponent(name)),
+            actor,
+            context.CancellationToken
+        );
+        var record = stored.TryGetValue(ProjectVariables.RecordKey, out var json)
+            ? ProjectWrites.ParseRecord(json)
+            : ProjectRecord.None;
+
+        // The recorded folder stays, so that relative paths keep their data folders.
+        var environment = ComposeEnvironment.FromTexts(name, source.Files) with
+        {
+            IsApplied = true,
+            Folder = record.Folder,
+            Machine = record.Machine,
+            Architecture = NodeImages.Architecture,
+            Record = record,
+            StoredVariables = stored,
+            Versions = [.. state.Running.Versions.ForComponent(name).Reverse().Select(version => version.Spec)],
+        };
+        var project = ComposeProject.Import(FileName, source.Yaml, environment);
+        Validate(project, source);
+
+        request.Files.Add(await FileOfAsync(project, source, environment, context));
+        request.Project = new ProjectChange
+        {
+            Component = name,
+            Secrets = { project.Secrets.ToDictionary() },
+            RecordJson = project.Record.ToJson(),
+        };
+        request.Compose = null;
+        return project.Notes.Concat(project.MissingData).Select(note => $"{note}");
+    }
+
+    private static void Validate(ImportedProject project, ComposeSource source)
+    {
+        if (project.Fault is { } fault)
+        {
+            throw Errors.Invalid($"{fault}");
+        }
+
+        if (project.Name != source.Name)
+        {
+            throw Errors.Invalid($"'{source.Name}' is not a valid project name; use lower-case letters, digits, - and _.");
+        }
+
+        if (project.MissingData.Count > 0 && !source.WithoutData)
+        {
+            throw Errors.Conflict(
+                "Nothing was changed, because these services would start without their existing data. To continue "
+                    + $"without it, set 'without_data'.\n{string.Join('\n', project.MissingData)}"
+            );
+        }
+    }
+
+    private async Task<ComponentFile> FileOfAsync(
+        ImportedProject project,
+        ComposeSource source,
+        ComposeEnvironment environment,
+        ServerCallContext context
+    )
+    {
+        var file = new ComponentFile
+        {
+            Name = $"{FileName} as a component",
+            Yaml = project.Yaml,
+            FromCompose = true,
+            Artifacts = { source.Artifacts },
+        };
+        foreach (var path in SpecFiles.TemplatePaths(project.Yaml))
+        {
+            if (environment.File(path) is { } text)
+            {
+                file.Templates[path] = text.ReplaceLineEndings("\n");
+            }
+        }
+
+        foreach (
+            var image in SpecFiles
+                .Contents(project.Yaml)
+                .Where(content => content is { IsImage: true, IsFile: false, Sha256: "" })
+        )
+        {
+            if (!file.Artifacts.ContainsKey(image.Name))
+            {
+                file.Artifacts[image.Name] = await artifacts.TakeImage(new TakeImageRequest { Name = image.Name }, context);
+            }
+        }
+
+        return file;
+    }
+}
