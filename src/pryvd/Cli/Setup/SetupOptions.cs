@@ -40,7 +40,7 @@ internal sealed class SetupOptions
     /// <exception cref="CliException">An address is invalid or is given twice.</exception>
     public IReadOnlyList<ContextAddress> Addresses(Call call)
     {
-        var addresses = call.Value(Machines).Select(Parse).ToList();
+        var addresses = (call.Optional<string[]>(Machines!) ?? []).Select(Parse).ToList();
         return
             addresses.CountBy(address => (address.Host, address.Port)).FirstOrDefault(same => same.Value > 1).Key.Host
                 is { } twice
