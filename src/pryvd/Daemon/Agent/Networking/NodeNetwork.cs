@@ -586,6 +586,10 @@ internal sealed partial class NodeNetwork : IDisposable
     private static bool HasSamePorts(Assignment old, Assignment? now) =>
         now is not null && now.Node == old.Node && !old.AllPorts.Values.Except(now.AllPorts.Values).Any();
 
-    [GeneratedRegex(@"^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni-podman\d+)$")]
+    /// <summary>
+    /// Includes the bridges of isolated clones. With CNI the node has no route to them, so the traffic between their containers
+    /// would be dropped as if it came from outside. The clones have their own firewall table.
+    /// </summary>
+    [GeneratedRegex(@"^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni-podman\d+|" + InstanceNetwork.IsolatedBridgePrefix + @"\w+)$")]
     private static partial Regex EngineBridge();
 }
