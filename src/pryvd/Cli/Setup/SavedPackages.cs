@@ -36,7 +36,8 @@ internal sealed class SavedPackages(ContextFile contexts, string context)
     {
         if (Directory.Exists(_folder))
         {
-            Directory.Delete(_folder, recursive: true);
+            Array.ForEach(Directory.GetFiles(_folder), File.Delete);
+            Directory.Delete(_folder);
         }
     }
 

@@ -55,7 +55,7 @@ internal static class UpgradeChecks
             .Where(node => node.State is "unreachable" or "dead")
             .Select(node => node.Name)
             .Union(status.Members.Where(member => member.Problem.Length > 0).Select(member => member.Name))
-            .Select(name => $"{name} does not answer. Start it, or remove it with 'pryvd node decommission {name}'.");
+            .Select(name => $"{name} does not answer; 'pryvd status' shows what to do.");
         var unhealthy =
             from component in components
             where !ignored.Contains(component.Name)
