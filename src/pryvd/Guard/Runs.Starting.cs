@@ -128,11 +128,7 @@ internal sealed partial class Runs
             _ => "",
         };
         log.Log($"{run.Key} started as {startedAs}process {pid}");
-        if (run.IsChild)
-        {
-            OomScore.Reset(pid);
-        }
-        else if (run.Process is null && run.IsUnit)
+        if (run.Process is null && run.IsUnit)
         {
             UnitEnded(run);
         }

@@ -77,7 +77,6 @@ internal static class Spawner
                 input is not null ? CallerFile.PathOf(input) : inputPath
             );
             OpenFileLimit.ApplyTo(pid);
-            OomScore.Reset(pid);
             return pid;
         }
         finally
@@ -173,7 +172,8 @@ internal static class Spawner
             throw new GuardException($"The working directory {folder} cannot be entered: {Sys.LastError()}.");
         }
 
-        var error = action.Spawn(command[0], arguments, variables, out var pid);
+        var pid = 0;
+        var error = OomScore.WithoutProtection(() => action.Spawn(command[0], arguments, variables, out pid));
         _ = Sys.ChangeFolder("/");
         return error == 0 ? pid : throw Failure(command[0], error);
     }

@@ -5,15 +5,47 @@ namespace Pryvd.Guard.Native;
 /// </summary>
 internal static class OomScore
 {
-    public static void Reset(int pid)
+    private const string ScoreFile = "/proc/self/oom_score_adj";
+    private const string Neutral = "0";
+
+    /// <summary>
+    /// Gives up the protection while a process is spawned. Changing the child's score afterwards would miss the processes that
+    /// the child has started by then.
+    /// </summary>
+    public static int WithoutProtection(Func<int> spawn)
+    {
+        var own = Exchange(Neutral);
+        try
+        {
+            return spawn();
+        }
+        finally
+        {
+            if (own is not null)
+            {
+                Exchange(own);
+            }
+        }
+    }
+
+    /// <summary>Sets the score. Returns the previous score, or null if nothing was changed.</summary>
+    private static string? Exchange(string score)
     {
         try
         {
-            File.WriteAllText($"/proc/{pid}/oom_score_adj", "0");
+            var previous = File.ReadAllText(ScoreFile).Trim();
+            if (previous == score)
+            {
+                return null;
+            }
+
+            File.WriteAllText(ScoreFile, score);
+            return previous;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process has exited or belongs to another user, so its score is left unchanged.
+            // A container may forbid the change. Children then inherit the container's score.
+            return null;
         }
     }
 }

@@ -157,6 +157,20 @@ public sealed class GuardTests : IAsyncLifetime
         Assert.Equal(alive.Count, alive.DistinctBy(i => i.Instance).Count());
     }
 
+    /// <summary>A positive score needs no privilege, and is inherited like the negative score of the guard's unit.</summary>
+    [Fact]
+    public async Task The_children_of_a_start_script_do_not_inherit_the_OOM_score_of_the_guard()
+    {
+        await _lab.Driver.ListAsync(CancellationToken.None);
+        var guardScore = $"/proc/{_lab.GuardPid}/oom_score_adj";
+        await File.WriteAllTextAsync(guardScore, "7");
+
+        await _lab.StartAsync(_lab.Shell("cat /proc/self/oom_score_adj > score & wait"));
+
+        Assert.Equal("0", await _lab.Written("score"));
+        Assert.Equal("7\n", await File.ReadAllTextAsync(guardScore));
+    }
+
     [Fact]
     public async Task The_death_watch_for_leased_instances_is_restarted_when_it_is_killed()
     {
