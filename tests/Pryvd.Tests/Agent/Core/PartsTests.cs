@@ -88,6 +88,23 @@ public sealed class PartsTests
         Assert.Equal(InstanceState.Stopped, Recorded(world).State);
     }
 
+    [Fact]
+    public void Parts_stop_in_reverse_order_when_the_machine_shuts_down()
+    {
+        var world = Running();
+        world.Deliver(new AgentEvent.MachineShutdown());
+        Assert.True(world.Core.MaxShutdownMs > 2 * StopPolicy.Default.GraceMs);
+        while (world.Run(Part("web")) is not null)
+        {
+            Assert.NotNull(world.Run(Part("db")));
+            Assert.True(world.RunEffect(0) || Pass(world));
+        }
+
+        world.RunFor(5_000);
+        Assert.Empty(world.Alive);
+        Assert.True(world.Core.IsShutdownComplete);
+    }
+
     /// <summary>Otherwise the leader never considers the instance stopped, and it can never be deleted or moved.</summary>
     [Fact]
     public void The_stop_of_an_instance_is_fully_reported_after_an_update_of_one_part()

@@ -21,11 +21,18 @@ public sealed partial class AgentCore
     /// </summary>
     public bool IsShutdownComplete { get; private set; }
 
-    /// <summary>Maximum time that the shutdown of all instances may take.</summary>
+    /// <summary>
+    /// Maximum time that the shutdown of all instances may take. The parts of an instance may stop one after another.
+    /// </summary>
     public int MaxShutdownMs =>
         ShutdownSteps.TimeoutMs
         + ReassignWaitMs
-        + _instances.Values.Where(runtime => !runtime.IsIdle).Select(runtime => StopOf(runtime).GraceMs).DefaultIfEmpty(0).Max();
+        + _instances
+            .Values.Where(runtime => !runtime.IsIdle)
+            .GroupBy(runtime => runtime.Instance.Parent)
+            .Select(parts => parts.Sum(part => StopOf(part).GraceMs))
+            .DefaultIfEmpty(0)
+            .Max();
 
     /// <summary>
     /// Sends an instance's stop policy to the process driver if the policy has changed. The instance is not restarted.

@@ -179,13 +179,12 @@ public sealed partial class AgentCore
     /// checks is stopped without waiting.
     /// </summary>
     private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
-        _stopsAtMs is null
-        && !IsUnhealthy(runtime, run)
+        !IsUnhealthy(runtime, run)
         && Parts(runtime)
             .Any(other =>
                 other is { IsIdle: false, Current: not { HasProcessExited: true }, Assignment: { } assignment }
                 && (assignment.Spec.After.ContainsKey(runtime.Instance.Part) || assignment.Spec.Network == runtime.Instance.Part)
-                && (!assignment.Wanted || (other.Current is { } alive && !other.IsUpToDate(alive)))
+                && (_stopsAtMs is not null || !assignment.Wanted || (other.Current is { } alive && !other.IsUpToDate(alive)))
             );
 
     /// <summary>
