@@ -151,7 +151,7 @@ public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTe
         await RunAsync("node", "restore", "n2");
         await StartComponentsAsync(
             Component("store", $"{Idle}\nreplicas: 2\nhooks: {{ follow: ['true'], promote: ['true'] }}"),
-            Component("db", $"{Idle}\nhome: standby\nstandby: 10s")
+            Component("db", $"{Idle}\nhome: standby\nstandby: 10s\nstandby_after: 30s")
         );
         await AlertTests.HomeWithStandbyAsync(Nodes);
         await WaitAsync("store has a follower", async () =>
@@ -159,7 +159,6 @@ public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTe
             var store = (await Nodes[0].Components.GetComponentAsync(new GetComponentRequest { Name = "store" })).Component;
             return store.Instances.Any(instance => instance is { Role: "follower", State: "healthy" });
         });
-        await RunAsync("var", "set", "pryvd.standby.after=30s");
         ExpectedAlert[] alerts =
         [
             new("node_dead_with_instances", "node", "node/n3"),

@@ -46,7 +46,7 @@ public sealed class AlertTests(ITestOutputHelper output) : AlertClusterTest(outp
             $"{Regex.Match(loss.Text, " and (.*) UTC are lost").Groups[1]}Z",
             CultureInfo.InvariantCulture
         );
-        Assert.InRange(until, killedAt.AddSeconds(-2), DateTimeOffset.FromUnixTimeMilliseconds(loss.SinceMs).AddSeconds(-5));
+        Assert.InRange(until, killedAt.AddSeconds(-2), DateTimeOffset.FromUnixTimeMilliseconds(loss.SinceMs));
         await WaitAsync("the loss is sent", () => Task.FromResult(Messages.Contains(loss.Text, StringComparison.Ordinal)));
 
         await home.StartAsync();

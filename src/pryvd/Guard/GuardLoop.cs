@@ -111,6 +111,7 @@ internal sealed class GuardLoop(
         }
 
         log.RunGuarded("killing timed-out commands", commands.KillTimedOut);
+        log.RunGuarded("stopping instances before their leases expire", runs.StopExpiring);
         log.RunGuarded("cleaning up leftover processes of instances", runs.ProcessStops);
         log.RunGuarded("killing stray processes", runs.KillStrays);
         log.RunGuarded("saving process records", runs.SaveUnsaved);

@@ -2,6 +2,7 @@ using Pryv.Internal.V1;
 using Pryvd.Guard.Containers;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Output;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Guard;
 
@@ -99,6 +100,18 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool IsWanted => !Record.StopAsked && !HasLostLease;
 
     public bool HasLostLease => IsLeased && Record.Run.LeaseEndBootMs <= BootClock.NowMs();
+
+    /// <summary>When the lease expiry was last set.</summary>
+    public long LeaseSetBootMs { get; set; } = BootClock.NowMs();
+
+    /// <summary>Whether the program got its stop signal because its lease was about to expire.</summary>
+    public bool IsStoppedByLease { get; set; }
+
+    /// <summary>When the program gets its stop signal unless its lease is renewed. Null if no such signal is pending.</summary>
+    public long? LeaseStopBootMs =>
+        IsLeased && !Record.StopAsked && EndedBootMs == 0
+            ? LeaseStop.SignalAtMs(Record.Run.LeaseEndBootMs, Record.Run.LeaseEndBootMs - LeaseSetBootMs, StopPolicy.GraceMs)
+            : null;
 
     public void Await(IEnumerable<ProcessHandle> remaining)
     {

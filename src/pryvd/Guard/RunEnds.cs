@@ -47,7 +47,7 @@ internal static class RunEnds
 
     private static GuardEndCause CauseOf(Run run, bool isKnown, FenceCause killed, bool isOutOfMemory)
     {
-        if (killed == FenceCause.Lease)
+        if (killed == FenceCause.Lease || run.IsStoppedByLease)
         {
             return GuardEndCause.Fenced;
         }

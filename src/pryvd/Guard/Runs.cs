@@ -42,7 +42,14 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
                 return SweepIntervalMs;
             }
 
-            return _runs.Values.Any(r => r.IsUnsaved) ? SaveRetryIntervalMs : -1;
+            if (_runs.Values.Any(r => r.IsUnsaved))
+            {
+                return SaveRetryIntervalMs;
+            }
+
+            return Alive.Min(run => run.LeaseStopBootMs) is { } stopAt
+                ? (int)Math.Clamp(stopAt - BootClock.NowMs(), 1, int.MaxValue)
+                : -1;
         }
     }
 
@@ -112,8 +119,23 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             throw new GuardException($"The lease of {key} cannot be renewed, because it was started without one.");
         }
 
-        run.Record.Run.LeaseEndBootMs = shorten ? endBootMs : Math.Max(run.Record.Run.LeaseEndBootMs, endBootMs);
-        fence.SetLease(key, run.Record.Run.LeaseEndBootMs);
+        if (shorten || endBootMs > run.Record.Run.LeaseEndBootMs)
+        {
+            (run.Record.Run.LeaseEndBootMs, run.LeaseSetBootMs) = (endBootMs, BootClock.NowMs());
+            fence.SetLease(key, endBootMs);
+        }
+    }
+
+    /// <summary>Stops the programs whose lease is about to expire, so that they can exit before the fence kills them.</summary>
+    public void StopExpiring()
+    {
+        var now = BootClock.NowMs();
+        foreach (var run in Alive.Where(run => run.LeaseStopBootMs <= now).ToList())
+        {
+            log.Log($"{run.Key} is being stopped: its lease is about to expire");
+            run.IsStoppedByLease = true;
+            Stop(run.Key, run.StopPolicy.Signal, run.StopPolicy.GraceMs);
+        }
     }
 
     /// <summary>Sets the signal and the grace period to use if the guard process has to stop the program.</summary>

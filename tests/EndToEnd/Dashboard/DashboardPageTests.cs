@@ -271,7 +271,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 {
                     await ShowsAsync(
                         page,
-                        "No leader: an election needs n1. Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what n2 knew "
+                        "No leader: an election needs n1. Nothing can be changed. Running instances continue, except those with automatic failover, which stop when their leases expire. This is what n2 knew "
                     );
                     await HoldsAsync(page, @"/knew \d+ s ago\.$/.test(document.getElementById('banner').textContent)");
                     await ShowsAsync(page, "talker/0");

@@ -65,7 +65,7 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
         Assert.Equal("row bad", await ReadAsync(page, "document.querySelector('#list [role=option]').className"));
         await LookAsync(page, "dead", "components/db", "Next: pryvd component explain db/0");
 
-        await RunAsync("var", "set", "pryvd.standby.after=1s");
+        await RunAsync("component", "failover", "db/0", "--machine-off", "--yes");
         await LookAsync(page, "loss", "nodes", "db/0 failed over to");
         await DashboardSite.ClickAsync(page, "#list [role=option]", "db/0 failed over to");
         await DashboardSite.ClickAsync(page, "#panel .actions button", "Acknowledge");

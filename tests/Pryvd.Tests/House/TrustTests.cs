@@ -22,6 +22,7 @@ public sealed partial class TrustTests
     private static IEnumerable<string> Ids =>
         [
             .. Numbered("", 17),
+            "19",
             .. Numbered("M", 14),
             .. Numbered("O", 7),
             .. Numbered("R", 14),

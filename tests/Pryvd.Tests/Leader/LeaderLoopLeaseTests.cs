@@ -81,6 +81,28 @@ public sealed class LeaderLoopLeaseTests
     }
 
     [Fact]
+    public void A_claim_is_revoked_only_if_another_node_has_taken_over()
+    {
+        Report(claim: _assignment.Generation - 1);
+        ConfirmAll();
+        Report(claim: _assignment.Generation - 1, node: _world.State.Nodes.Active.First(node => node.Id != _assignment.Node).Id);
+        ConfirmAll();
+
+        Assert.Equal([0, 1], Replies.Select(reply => reply.Message.Revoked.Count));
+    }
+
+    [Fact]
+    public void A_stopped_instance_whose_lease_has_ended_gets_no_new_one()
+    {
+        _world.Change(Core0, assignment => assignment with { Wanted = false });
+        _now += TimeSpan.FromSeconds(10);
+        Report(claim: _assignment.Generation);
+        ConfirmAll();
+
+        Assert.Empty(Assert.Single(Replies).Message.Leases);
+    }
+
+    [Fact]
     public void A_planned_stop_is_answered_after_its_grace_is_committed_and_leases_are_extended_by_it()
     {
         Report(claim: _assignment.Generation, stopping: true);

@@ -127,6 +127,23 @@ public sealed class AlertLifecycleTests
     }
 
     [Fact]
+    public void The_reported_outage_lasts_until_the_instance_serves()
+    {
+        var starting = Failover(1, Make.StartMs) with { State = Pryvd.Model.Jobs.JobState.Running };
+        var rig = new AlertRig(WithJob(StateOf(null), starting)) { NodeHistory = [Died(Make.StartMs - 20_000)] };
+        rig.Run(Minute);
+        rig.Cluster = WithJob(
+            StateOf(null),
+            Failover(1, Make.StartMs).With(Pryvd.Operations.FailoverJob.ServingMs, Make.StartMs + 60_000)
+        );
+        rig.Run(Minute);
+        rig.Cluster = StateOf(null);
+        rig.Run(Minute);
+
+        Assert.Contains("after an outage of 83 s", Assert.Single(rig.Active).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Lost_writes_stay_until_they_are_acknowledged_although_the_job_and_the_leader_are_gone()
     {
         var rig = new AlertRig(StateOf("writes_lost")) { NodeHistory = [Died(Make.StartMs - 100_000)] };
@@ -333,7 +350,8 @@ public sealed class AlertLifecycleTests
         world.SetState("n1", NodeState.Dead);
 
         var text = Assert.Single(new AlertRig(WithValidCertificates(world.State)).Active).Text;
-        Assert.Contains("'pryvd component failover db/0'", text, StringComparison.Ordinal);
+        var flag = (home, lastState) is (HomePolicy.Standby, InstanceState.Healthy) ? " --machine-off" : "";
+        Assert.Contains($"'pryvd component failover db/0{flag}'", text, StringComparison.Ordinal);
         Assert.Contains("'pryvd component explain db/0'", text, StringComparison.Ordinal);
     }
 

@@ -66,6 +66,7 @@ internal static class AlertSituations
             world.Set(BackupSettings.ToKey, "\"/backups\"");
             world.SetSaved(Db);
         }),
+        ["standby_not_ready"] = Warn(NodeWarningKind.StandbyNotReady, "db/0"),
         ["standby_missing:no copy succeeded"] = Warn(NodeWarningKind.StandbyMissing, "db/0"),
         ["standby_missing:no node"] = With(world => world.Set(SettingRule.Standby.Key, "\"1m\"")),
         ["standby_missing:dead node"] = With(world =>

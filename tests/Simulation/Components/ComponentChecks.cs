@@ -10,6 +10,8 @@ namespace Simulation.Components;
 /// </summary>
 internal sealed class ComponentChecks(ComponentRun run)
 {
+    private const int LeaseCheckIntervalMs = 100;
+
     private readonly Dictionary<(int Leader, string Node), (string Run, long Sequence, long At, bool MachineEnds)> _lastReports =
     [];
     private readonly Dictionary<InstanceId, long> _written = [];
@@ -19,6 +21,7 @@ internal sealed class ComponentChecks(ComponentRun run)
     public void Tick()
     {
         RequireExclusive();
+        RequireLeasesKnown();
         Write();
     }
 
@@ -118,6 +121,37 @@ internal sealed class ComponentChecks(ComponentRun run)
         )
         {
             SimulationException.Require(primaries.Count() == 1, $"{string.Join(" and ", primaries)} take writes");
+        }
+    }
+
+    /// <summary>
+    /// Invariant 7: the leader never regards a long lease as expired while a process runs under it. This holds whether or not
+    /// anything tries to take the instance over.
+    /// </summary>
+    private void RequireLeasesKnown()
+    {
+        if (
+            run.Scheduler.Now % LeaseCheckIntervalMs != 0
+            || run.Leader is not { LeaderLoop.Input: { } input } leader
+            || !run.Leads(leader)
+        )
+        {
+            return;
+        }
+
+        foreach (
+            var assignment in input.Running.Assignments.All.Where(item =>
+                item is { IsLeased: true, LongLease.ChangedIndex: > 0 } && input.LeaseHasExpired(item)
+            )
+        )
+        {
+            var holder = run.Nodes.FirstOrDefault(node =>
+                node.Alive.Any(alive => alive.Instance.Parent == assignment.Instance && alive.LeaseEndBootMs > node.BootMs)
+            );
+            SimulationException.Require(
+                holder is null,
+                $"n{leader.Number} regards the lease of {assignment.Instance} as expired, and n{holder?.Number} still holds it"
+            );
         }
     }
 

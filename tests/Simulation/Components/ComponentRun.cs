@@ -351,6 +351,19 @@ internal sealed class ComponentRun
         _leader.Lead();
     }
 
+    /// <summary>Commits the first entry of a new leader. It is left out unless a long lease depends on it.</summary>
+    public void BeginTerm()
+    {
+        if (State.Newest.Running.Assignments.All.Any(assignment => assignment.LongLease.MaxTtlMs > 0))
+        {
+            State.BeginTerm();
+            foreach (var node in Nodes)
+            {
+                Replicate(node, State.Last);
+            }
+        }
+    }
+
     /// <summary>Transfers leadership to another node.</summary>
     public void HandOver(SimNode from)
     {

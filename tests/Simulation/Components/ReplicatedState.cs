@@ -51,6 +51,9 @@ internal sealed class ReplicatedState : IRecords
         return (index, outcome.Reply);
     }
 
+    /// <summary>Appends the empty entry with which a leader begins its term.</summary>
+    public void BeginTerm() => _states.Add(Newest);
+
     public User? FindUser(string component, string key) => _users.GetValueOrDefault(UserRow.Key(component, key));
 
     public CommandReply? FindReply(RequestId id) => null;

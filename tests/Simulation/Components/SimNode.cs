@@ -18,6 +18,9 @@ internal sealed class SimNode
     private AgentCore? _agent;
     private int _incarnation;
 
+    /// <summary>When all renewals so far have reached the guard. A listing waits for them.</summary>
+    private long _renewedAt;
+
     public SimNode(ComponentRun run, int number, double rate)
     {
         (_run, Number, Rate, Id) = (run, number, rate, new NodeId($"id-n{number}"));
@@ -75,7 +78,7 @@ internal sealed class SimNode
     /// <summary>The state as far as this node has applied it.</summary>
     public ClusterState State => _run.State.At(Applied);
 
-    private long BootMs => 1_000_000 + (long)(_run.Scheduler.Now * Rate);
+    public long BootMs => 1_000_000 + (long)(_run.Scheduler.Now * Rate);
 
     /// <summary>Starts the daemon, which adopts the existing runs.</summary>
     public void Start()
@@ -175,6 +178,7 @@ internal sealed class SimNode
 
     public void Lead()
     {
+        _run.BeginTerm();
         LeaderLoop.Lead();
         Applied = _run.State.Last;
         Follow();
@@ -261,7 +265,9 @@ internal sealed class SimNode
                 Memory = remember.Memory;
                 break;
             case AgentEffect.ListRuns:
-                Later(_run.Delay(5), () => ToAgent(new AgentEvent.RunsListed(Guard.All)));
+                Later((int)Math.Max(0, _renewedAt - _run.Scheduler.Now) + _run.Delay(5), () =>
+                    ToAgent(new AgentEvent.RunsListed(Guard.All))
+                );
                 break;
             case AgentEffect.InstallVersion make:
                 Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionInstalled(make.Key)));
@@ -276,7 +282,9 @@ internal sealed class SimNode
                 Later(_run.Delay(3_000), () => StopRun(stop));
                 break;
             case AgentEffect.SetLease lease:
-                Later(_run.Delay(20), () => Guard.SetLease(lease.Instance, lease.Run, lease.LeaseEndBootMs));
+                var delayMs = _run.Delay(20);
+                _renewedAt = Math.Max(_renewedAt, _run.Scheduler.Now + delayMs);
+                Later(delayMs, () => Guard.SetLease(lease.Instance, lease.Run, lease.LeaseEndBootMs));
                 break;
             case AgentEffect.ShortenLease lease:
                 Later(_run.Delay(20), () => Guard.ShortenLease(lease.Instance, lease.Run, lease.LeaseEndBootMs));

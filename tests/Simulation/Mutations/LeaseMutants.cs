@@ -29,12 +29,7 @@ public static class LeaseMutants
             "assignment.Node == node && assignment.Generation == claim.Generation &&",
             ""
         ),
-        new(
-            "the book of leases is not looked at",
-            "pryvd/Core/Health/LeaseTable.cs",
-            " && (Find(instance) is not { } lease || freshAsOf >= lease.Until)",
-            ""
-        ),
+        new("the book of leases is not looked at", "pryvd/Core/Health/LeaseTable.cs", " && freshAsOf >= EndOf(instance)", ""),
         new(
             "a new leader does not wait for leases of the former one",
             "pryvd/Core/Health/LeaseTable.cs",
@@ -62,7 +57,7 @@ public static class LeaseMutants
         new(
             "what the driver was asked for is not told",
             "pryvd/Core/Agent/Core/InstanceRuntime.cs",
-            "Math.Max(Math.Max(RequestedLeaseEndMs, PreviousLease?.EndBootMs ?? 0), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max())",
+            "Math.Max(Math.Max(Math.Max(RequestedLeaseEndMs, ListedLeaseEndMs), Math.Max(Lease?.EndBootMs ?? 0, PreviousLease?.EndBootMs ?? 0)), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max())",
             "PreviousLease?.EndBootMs ?? 0"
         ),
         new(

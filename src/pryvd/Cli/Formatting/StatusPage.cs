@@ -50,7 +50,7 @@ internal sealed class StatusPage(Terminal terminal)
         {
             Alarm(
                 "NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances "
-                    + "continue, except those with automatic failover, which stop."
+                    + "continue, except those with automatic failover, which stop when their leases expire."
             );
             foreach (var member in status.Members.Where(member => member.Problem != ""))
             {

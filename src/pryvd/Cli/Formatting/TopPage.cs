@@ -31,8 +31,8 @@ internal sealed class TopPage(Terminal terminal)
                 ? $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} ago"
                 : "last";
             Line(
-                "Nothing can be changed. Running instances continue, except those with automatic failover, which stop. "
-                    + $"This view shows the state of {status.Node} from {age}."
+                "Nothing can be changed. Running instances continue, except those with automatic failover, which stop "
+                    + $"when their leases expire. This view shows the state of {status.Node} from {age}."
             );
         }
 

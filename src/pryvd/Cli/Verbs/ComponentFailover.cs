@@ -15,7 +15,8 @@ internal static class ComponentFailover
         var off = new Option<bool>("--machine-off")
         {
             Description =
-                "Confirm that the instance's previous machine is switched off. Required with --yes if that machine may still run the instance",
+                "Confirm that the instance's previous machine is switched off, so that the failover does not wait for "
+                + "its lease. Required with --yes if the instance has no lease",
         };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
@@ -40,6 +41,7 @@ internal static class ComponentFailover
                 Instance = name,
                 FromStandby = true,
                 MachineOff = call.Value(off) || !call.Value(yes),
+                IgnoreLease = call.Value(off),
                 Cause = call.Value(cause) ?? "",
             };
             var reply = await call.Write(request, options => call.Daemon.Jobs.MoveInstanceAsync(request, options));

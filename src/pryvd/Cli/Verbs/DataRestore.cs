@@ -66,6 +66,7 @@ internal static class DataRestore
                 Instance = copy.Instance,
                 FromStandby = true,
                 MachineOff = options.MachineOff || !options.Yes,
+                IgnoreLease = options.MachineOff,
                 Cause = options.Cause,
             };
             var started = await call.Write(failover, callOptions => call.Daemon.Jobs.MoveInstanceAsync(failover, callOptions));

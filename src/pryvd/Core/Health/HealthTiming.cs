@@ -17,6 +17,11 @@ public sealed record HealthTiming
     /// </summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
 
+    /// <summary>
+    /// A longer failover delay does not lengthen the lease, because deleting or restoring the instance waits for it.
+    /// </summary>
+    private static readonly TimeSpan MaxLeasedDelay = TimeSpan.FromHours(1);
+
     private HealthTiming(TimeSpan dead, TimeSpan previous) => (Configured, Dead) = (dead, previous > dead ? previous : dead);
 
     /// <summary>
@@ -48,7 +53,7 @@ public sealed record HealthTiming
     /// </summary>
     public TimeSpan LeaseTtl => LeaseShareOf(Configured);
 
-    /// <summary>The maximum duration of any lease, including leases granted by previous leaders.</summary>
+    /// <summary>The maximum duration of a short lease, including leases granted by previous leaders.</summary>
     public TimeSpan MaxLease => LeaseShareOf(Dead);
 
     public static HealthTiming From(ClusterState state) =>
@@ -60,6 +65,9 @@ public sealed record HealthTiming
     /// <param name="deadTimeout">The configured time without reports after which a node is declared dead.</param>
     /// <param name="previous">The previous, longer value of the timeout if it may still apply, otherwise zero.</param>
     public static HealthTiming From(TimeSpan deadTimeout, TimeSpan previous = default) => new(deadTimeout, previous);
+
+    /// <summary>Returns the longest lease that has expired on every clock when a failover delay has passed.</summary>
+    public static TimeSpan LeaseWithin(TimeSpan delay) => LeaseShareOf(delay < MaxLeasedDelay ? delay : MaxLeasedDelay);
 
     private static TimeSpan LeaseShareOf(TimeSpan dead) => 0.8 * dead;
 

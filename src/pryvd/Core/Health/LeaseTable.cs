@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Health;
@@ -6,7 +7,7 @@ namespace Pryvd.Health;
 /// <summary>
 /// The leases that this leader has granted. An instance is not reassigned while its lease may be valid (invariant 7 in
 /// docs/promises.md). This leader does not know the leases that previous leaders granted. They are treated as expired once this
-/// node has been leader for the maximum lease duration.
+/// node has been leader for the maximum lease duration. For a long lease, a report of its holder can end that wait.
 /// </summary>
 public sealed record LeaseTable
 {
@@ -17,7 +18,74 @@ public sealed record LeaseTable
 
     private ImmutableDictionary<InstanceId, Lease> Leases { get; init; } = ImmutableDictionary<InstanceId, Lease>.Empty;
 
+    /// <summary>When the long and extended leases of previous leaders expire at the latest.</summary>
+    private ImmutableDictionary<InstanceId, TimeSpan> Inherited { get; init; } = ImmutableDictionary<InstanceId, TimeSpan>.Empty;
+
+    /// <summary>A log index in this leader's term.</summary>
+    private long TermIndex { get; init; }
+
     public static LeaseTable Create(TimeSpan now) => new(now);
+
+    /// <summary>Assumes that the previous leader has just granted the longest leases that the state allows.</summary>
+    /// <param name="state">Includes everything that previous leaders have committed.</param>
+    /// <param name="termIndex">A log index in this leader's term.</param>
+    public LeaseTable Inherit(ClusterState state, long termIndex)
+    {
+        var shortTtl = HealthTiming.From(state).MaxLease;
+        var inherited = Inherited.ToBuilder();
+        foreach (var assignment in state.Running.Assignments.All.Where(assignment => assignment.IsLeased))
+        {
+            var extendedTtl = shortTtl + TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(assignment.Node));
+            var ttl = Max(assignment.LongLease.MaxTtl, extendedTtl);
+            if (ttl > shortTtl)
+            {
+                inherited[assignment.Instance] = LedSince + HealthTiming.WaitFor(ttl);
+            }
+        }
+
+        return this with
+        {
+            Inherited = inherited.ToImmutable(),
+            TermIndex = termIndex,
+        };
+    }
+
+    /// <summary>
+    /// Shortens inherited leases to what their holder reports. The holder must have applied an entry of this leader's term, which
+    /// proves that no previous leader can answer this report or a later one.
+    /// </summary>
+    public LeaseTable ShortenInherited(NodeReport report, AssignmentTable assignments, TimeSpan receivedAt)
+    {
+        if (Inherited.IsEmpty || report.Applied < TermIndex)
+        {
+            return this;
+        }
+
+        var claims = report.Claims.ToLookup(claim => claim.Instance);
+        var inherited = Inherited;
+        foreach (var assignment in assignments.On(report.Node).Where(assignment => Inherited.ContainsKey(assignment.Instance)))
+        {
+            var claim = claims[assignment.Instance].FirstOrDefault();
+            if (claim is null && IsToldToStop(assignment, report))
+            {
+                inherited = inherited.Remove(assignment.Instance);
+            }
+            else if (claim is { Remaining: { } remaining } && claim.Generation == assignment.Generation)
+            {
+                var until = receivedAt + HealthTiming.WaitFor(remaining);
+                inherited = until < inherited[assignment.Instance] ? inherited.SetItem(assignment.Instance, until) : inherited;
+            }
+        }
+
+        return this with
+        {
+            Inherited = inherited,
+        };
+    }
+
+    /// <summary>Returns when the instance's granted and inherited leases expire, or zero if the table has none.</summary>
+    public TimeSpan EndOf(InstanceId instance) =>
+        Max(Find(instance)?.Until ?? TimeSpan.Zero, Inherited.GetValueOrDefault(instance));
 
     public Lease? Find(InstanceId instance) => Leases.GetValueOrDefault(instance);
 
@@ -41,7 +109,7 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Shortens a node's leases to the remaining time that it reports after a planned daemon stop. The report must come from the
+    /// Shortens a node's leases to the remaining time that it reports. The report must come from the
     /// daemon process that holds the lease, and be sent after the latest renewal arrived.
     /// </summary>
     public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
@@ -78,7 +146,7 @@ public sealed record LeaseTable
         var released = assignments
             .On(report.Node)
             .Where(assignment =>
-                (report.MachineEnds || (!assignment.Wanted && report.Applied >= assignment.Changed.Value))
+                IsToldToStop(assignment, report)
                 && !claimed.Contains(assignment.Instance)
                 && Find(assignment.Instance) is { } lease
                 && lease.Run == report.Run
@@ -96,15 +164,20 @@ public sealed record LeaseTable
     /// The time up to which the cluster state is known to be current: it includes everything that was committed before this time.
     /// </param>
     public bool HasExpired(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
-        freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace)
-        && (Find(instance) is not { } lease || freshAsOf >= lease.Until);
+        freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) && freshAsOf >= EndOf(instance);
 
     /// <summary>Removes expired leases.</summary>
     public LeaseTable Prune(TimeSpan freshAsOf) =>
         this with
         {
             Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)),
+            Inherited = Inherited.RemoveRange(Inherited.Where(item => item.Value <= freshAsOf).Select(item => item.Key)),
         };
+
+    private static bool IsToldToStop(Assignment assignment, NodeReport report) =>
+        report.MachineEnds || (!assignment.Wanted && report.Applied >= assignment.Changed.Value);
+
+    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 }
 
 /// <param name="Run">Id of the daemon process that last received the lease.</param>

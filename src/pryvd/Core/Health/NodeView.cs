@@ -29,8 +29,7 @@ public sealed record NodeView
 
     public required ImmutableHashSet<InstanceId> Claimed { get; init; }
 
-    /// <summary>How long the longest lease on the node still had to run when the report was sent. Null if unknown.</summary>
-    public required TimeSpan? LeaseRemaining { get; init; }
+    public required IReadOnlyList<Claim> Claims { get; init; }
 
     public required HomeList Homes { get; init; }
 
@@ -95,9 +94,7 @@ public sealed record NodeView
                 Differing = [.. report.Differing],
                 IsPartial = report.IsPartial,
                 Claimed = [.. report.Claims.Select(claim => claim.Instance)],
-                LeaseRemaining = report.Claims.All(claim => claim.Remaining is not null)
-                    ? report.Claims.Select(claim => claim.Remaining!.Value).DefaultIfEmpty().Max()
-                    : null,
+                Claims = report.Claims,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
                 RoutingIndex = report.RoutingIndex,

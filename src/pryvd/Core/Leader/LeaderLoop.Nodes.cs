@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Health;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Leader;
 
@@ -96,12 +97,13 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// For an unresponsive node, returns how long ago its last lease expired. The result is a lower bound, and is zero if a lease
-    /// may still be valid.
+    /// For an instance on an unresponsive node, returns how long ago its lease expired. The result is a lower bound, and is zero
+    /// if the lease may still be valid.
     /// </summary>
-    private TimeSpan FencedFor(NodeId node)
+    private TimeSpan FencedFor(Assignment assignment)
     {
-        var sinceExpiry = _view.SilenceOf(node, _now) - HealthTiming.WaitFor(Timing.MaxLease);
+        var node = assignment.Node;
+        var sinceExpiry = _view.SilenceOf(node, _now) - HealthTiming.WaitFor(MaxLeaseOf(assignment.Instance));
         if (sinceExpiry <= TimeSpan.Zero || _graces.ContainsKey(node))
         {
             return TimeSpan.Zero;
@@ -199,9 +201,9 @@ public sealed partial class LeaderLoop
     /// No lease lasts longer than usual any more.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
-        _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view
+        _view.Find(node) is { Stopping: false } view
         && view.Applied >= applied
-        && remainingLease <= Timing.MaxLease
+        && view.Claims.All(claim => claim.Remaining <= MaxLeaseOf(claim.Instance))
         && _state
             .Running.Assignments.On(node)
             .All(assignment =>
@@ -210,6 +212,13 @@ public sealed partial class LeaderLoop
                 || assignment.Changed.Value > view.Applied
                 || view.Claimed.Contains(assignment.Instance)
             );
+
+    /// <summary>Returns the longest lease that the instance can have, apart from a planned stop.</summary>
+    private TimeSpan MaxLeaseOf(InstanceId instance)
+    {
+        var longTtl = _state.Running.Assignments.Find(instance)?.LongLease.MaxTtl ?? TimeSpan.Zero;
+        return longTtl > Timing.MaxLease ? longTtl : Timing.MaxLease;
+    }
 
     private long ProposeGrace(NodeId node, TimeSpan grace, string cause) =>
         Propose(cause, envelope =>

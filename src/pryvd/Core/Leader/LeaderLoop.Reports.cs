@@ -56,7 +56,10 @@ public sealed partial class LeaderLoop
     {
         var before = _view.Find(report.Node);
         _view = _view.Observe(report, _now, _applied.Value, Timing.Suspect);
-        _leases = _leases.Release(report, _state.Running.Assignments).Shorten(report, _now);
+        _leases = _leases
+            .Release(report, _state.Running.Assignments)
+            .Shorten(report, _now)
+            .ShortenInherited(report, _state.Running.Assignments, _now);
         _isDirty |=
             _waits
             && (before is null || !before.IsEquivalentTo(_view.Find(report.Node)!) || _now - before.ReceivedAt >= Timing.Suspect);
@@ -132,10 +135,12 @@ public sealed partial class LeaderLoop
             _graces[waiting.Report.Node] = (_now, _applied.Value);
         }
 
-        var ttl = Timing.LeaseTtl + grace;
+        var shortTtl = Timing.LeaseTtl + grace;
         var reply = Reply(waiting.Report);
         foreach (var claim in waiting.Report.Claims.Where(claim => IsValid(claim, waiting.Report.Node)))
         {
+            var longTtl = _state.Running.Assignments.Find(claim.Instance)!.LongLease.Ttl;
+            var ttl = longTtl > shortTtl ? longTtl : shortTtl;
             _leases = _leases.Grant(claim, waiting.Report, waiting.ReceivedAt, ttl);
             reply.Leases.Add(
                 new LeaseGrant
@@ -148,18 +153,31 @@ public sealed partial class LeaderLoop
             );
         }
 
+        reply.Revoked.Add(
+            waiting
+                .Report.Claims.Where(claim =>
+                    _state.Running.Assignments.Find(claim.Instance)?.Supersedes(waiting.Report.Node, claim.Generation) == true
+                )
+                .Select(claim => new LeaseClaim
+                {
+                    Component = claim.Instance.Component,
+                    Ordinal = claim.Instance.Number,
+                    Generation = claim.Generation,
+                })
+        );
         _effects.Add(new LeaderEffect.Reply(waiting.Ticket, reply));
     }
 
     /// <summary>
     /// Whether a node's lease request is valid. The instance must be assigned to that node, and no pending decision may be about
-    /// to reassign it.
+    /// to reassign it. A stopped instance gets no new lease after its last one has ended, because a job may be moving it.
     /// </summary>
     private bool IsValid(Claim claim, NodeId node) =>
         _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment
         && assignment.Node == node
         && assignment.Generation == claim.Generation
-        && !_undecided.Contains(claim.Instance);
+        && !_undecided.Contains(claim.Instance)
+        && (assignment.Wanted || !Input!.LeaseHasExpired(assignment));
 
     private AgentReportReply Reply(NodeReport report) =>
         new()

@@ -37,7 +37,7 @@ public sealed partial class LeaderLoop(NodeId self)
     /// <summary>Maximum time between planner runs while no instance is waiting.</summary>
     private static readonly TimeSpan IdlePlanInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>How often expired leases are removed from the lease table.</summary>
+    /// <summary>How often expired leases are removed, and lease durations are compared with failover delays.</summary>
     private static readonly TimeSpan PruneInterval = TimeSpan.FromSeconds(1);
 
     private readonly List<LeaderEffect> _effects = [];
@@ -70,6 +70,7 @@ public sealed partial class LeaderLoop(NodeId self)
     /// <summary>Cluster time at which the next scheduled component is due to start.</summary>
     private long? _dueMs;
     private TimeSpan _prunedAt;
+    private long? _longLeaseProposal;
     private string? _paused;
     private string _lastPlanErrors = "";
 
@@ -181,7 +182,8 @@ public sealed partial class LeaderLoop(NodeId self)
     private void OnLeadershipGained(LeaderEvent.LeadershipGained led)
     {
         (Leads, _state, _applied, _epoch) = (true, led.State, led.Applied, led.Epoch);
-        (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now));
+        (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now).Inherit(_state, _applied.Value));
+        _longLeaseProposal = null;
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
         _deciding.Clear();
@@ -257,7 +259,7 @@ public sealed partial class LeaderLoop(NodeId self)
         RequestGraces();
         SettleDeadTimeout();
         ProposeStatuses();
-        PruneLeases();
+        MaintainLeases();
         DriveJobs();
         if (
             MayDecide()
@@ -281,11 +283,17 @@ public sealed partial class LeaderLoop(NodeId self)
     /// </summary>
     private bool MayDecide() => _decidedAt is null && _deciding.Count == 0 && _verdicts.Count == 0 && HaveAllNodesReported();
 
-    private void PruneLeases()
+    private void MaintainLeases()
     {
-        if (_now - _prunedAt >= PruneInterval)
+        if (_now - _prunedAt < PruneInterval)
         {
-            (_leases, _prunedAt) = (_leases.Prune(_freshAsOf), _now);
+            return;
+        }
+
+        (_leases, _prunedAt) = (_leases.Prune(_freshAsOf), _now);
+        if (_longLeaseProposal is null && LongLeasePlanner.Plan(Input!) is { } command)
+        {
+            _longLeaseProposal = Propose("leases follow the failover delay", envelope => envelope.SetLongLeases = command);
         }
     }
 
@@ -410,6 +418,7 @@ public sealed partial class LeaderLoop(NodeId self)
         OnStatusProposalAnswered(answered.Proposal);
         _graceProposals.Remove(answered.Proposal);
         _settleProposal = _settleProposal == answered.Proposal ? null : _settleProposal;
+        _longLeaseProposal = _longLeaseProposal == answered.Proposal ? null : _longLeaseProposal;
         if (answered.Message.Length > 0)
         {
             Log(warning: false, $"a proposal was rejected: {answered.Message}");

@@ -104,6 +104,9 @@ public enum NodeWarningKind
     /// </summary>
     UserTaskFailed,
 
+    /// <summary>The node stores a standby, but could not run the instance. <c>Subject</c> contains the instance id.</summary>
+    StandbyNotReady,
+
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 }

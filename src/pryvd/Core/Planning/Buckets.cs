@@ -327,7 +327,8 @@ internal static class Buckets
                 assignment,
                 node
             ),
-            NodeState.Draining or NodeState.Ready => OnReadyNode(component, assignment, node),
+            NodeState.Draining or NodeState.Ready => DisplacedClones.Classify(input, component, assignment)
+                ?? OnReadyNode(component, assignment, node),
             NodeState.Decommissioning => new ClassifiedInstance(
                 assignment.Instance,
                 component,
@@ -362,7 +363,7 @@ internal static class Buckets
                     + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby) =>
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
-                    + $"down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
+                    + $"down for {JobMessages.Time(Standbys.FailoverDelay(input.State, assignment))}",
             ({ } standbyNode, _) =>
                 "automatic failover is off: the 'home' setting makes the instance wait until the node is back. 'pryvd "
                     + $"component failover {assignment.Instance}' starts the instance from its standby on node "

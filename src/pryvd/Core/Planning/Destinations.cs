@@ -68,7 +68,7 @@ public static class Destinations
 
     /// <summary>
     /// Returns the planner input for a failover. The node with the standby copy counts as ready, even if it is cordoned or
-    /// draining.
+    /// draining, and its clones reserve nothing.
     /// </summary>
     private static PlanInput OpenForFailover(PlanInput input, Assignment assignment, NodeId? requested)
     {
@@ -87,7 +87,10 @@ public static class Destinations
 
         return input with
         {
-            State = state with { Nodes = state.Nodes.Put(standbyNode with { State = NodeState.Ready, Cordoned = false }) },
+            State = DisplacedClones.WithoutReservations(state, standbyNode.Id) with
+            {
+                Nodes = state.Nodes.Put(standbyNode with { State = NodeState.Ready, Cordoned = false }),
+            },
         };
     }
 

@@ -35,7 +35,12 @@ internal sealed class NodePool
         {
             if (item.Assignment is { } assignment && _slots.TryGetValue(assignment.Node, out var slot))
             {
-                slot.Add(assignment.Instance, assignment.Spec.Resources, assignment.AllPorts, IsStarting(input, assignment));
+                slot.Add(
+                    assignment.Instance,
+                    DisplacedClones.ReservationOf(input, assignment),
+                    assignment.AllPorts,
+                    IsStarting(input, assignment)
+                );
             }
         }
 

@@ -325,7 +325,7 @@ public static class PlanValidator
             .Running.Assignments.On(node)
             .ToDictionary(
                 assignment => assignment.Instance,
-                assignment => (assignment.Spec.Resources, Ports: assignment.AllPorts)
+                assignment => (Resources: DisplacedClones.ReservationOf(input, assignment), Ports: assignment.AllPorts)
             );
         var before = Sum(onNode.Values.Select(item => item.Resources));
         foreach (var decision in decisions)

@@ -7,8 +7,8 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Chooses the node for each instance's standby copy. Prefers a node in another failure domain that could run the instance. The
-/// copy moves only if its node is drained, removed, or dead for longer than the failover delay. It never moves while the
-/// instance's own node is down, because it may be the last copy.
+/// copy moves only if its node is drained, removed, dead for longer than the failover delay, or too full for an automatic
+/// failover. It never moves while the instance's own node is down, because it may be the last copy.
 /// </summary>
 internal static class StandbyPlanner
 {
@@ -26,6 +26,11 @@ internal static class StandbyPlanner
         }
 
         var due = builder.Instances.Where(item => IsDue(input, item)).Take(MaxPerPlan).ToList();
+        if (due.Count == 0)
+        {
+            MoveBlockedStandby(builder);
+        }
+
         if (due.Count == 0 || CommandVersions.FindNodeBehind(input.State, CommandVersions.Fourth) is not null)
         {
             return;
@@ -52,6 +57,50 @@ internal static class StandbyPlanner
             }
         }
     }
+
+    /// <summary>
+    /// Moves one standby from a node that has no room for a failover to an equally distant node that has. Only one moves at a
+    /// time, because that changes the room for the others.
+    /// </summary>
+    private static void MoveBlockedStandby(PlanBuilder builder)
+    {
+        var input = builder.Input;
+        if (builder.Instances.Any(item => item.Assignment?.History.PreviousStandby is not null))
+        {
+            return;
+        }
+
+        foreach (var item in builder.In(Bucket.Keep))
+        {
+            if (
+                item.Assignment is not { Spec.Home: HomePolicy.Standby, Standby: { } standbyNode } assignment
+                || builder.Pool.Find(standbyNode) is not { } current
+                || FindFailoverObstacle(input, assignment, current) is not { } obstacle
+                || CopyPolicy.IsHomeUnavailable(input.State, assignment)
+                || input.View.SilenceOf(assignment.Node, input.Now) >= input.Timing.Suspect
+            )
+            {
+                continue;
+            }
+
+            if (
+                Best(builder, assignment, []) is { } best
+                && FindFailoverObstacle(input, assignment, best) is null
+                && string.CompareOrdinal(DomainSortKey(builder, assignment, best), DomainSortKey(builder, assignment, current))
+                    <= 0
+            )
+            {
+                builder.AssignStandby(item, best, $"the instance could not fail over to node {current.Node.Name}: {obstacle}");
+                return;
+            }
+        }
+    }
+
+    /// <summary>Returns null if nothing blocks a failover, or if the node has not reported its capacity yet.</summary>
+    private static string? FindFailoverObstacle(PlanInput input, Assignment assignment, NodeSlot slot) =>
+        input.View.Find(slot.Node.Id) is { Capacity: { MemoryMb: > 0 } capacity }
+            ? FailoverRoom.FindObstacle(input.Running.Assignments, assignment, slot.Node.Id, capacity)
+            : null;
 
     /// <summary>
     /// Plans moving an instance's standby copy to another node. The move ends when the new copy is complete. If the instance's
@@ -151,8 +200,7 @@ internal static class StandbyPlanner
             null or { IsRemoved: true } => "was removed from the cluster",
             { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
             { State: NodeState.Dead }
-                when input.View.SilenceOf(standbyNode, input.Now)
-                    >= TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs) => "is dead",
+                when input.View.SilenceOf(standbyNode, input.Now) >= Standbys.FailoverDelay(input.State, assignment) => "is dead",
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
@@ -175,9 +223,7 @@ internal static class StandbyPlanner
                     is null
             )
             .OrderBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
-            .ThenBy(slot =>
-                Obstacle.FindInCapacity(slot, assignment.Spec, assignment.Instance, Resources.None, parallel: null) is not null
-            )
+            .ThenBy(slot => FindFailoverObstacle(builder.Input, assignment, slot) is not null)
             .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
             .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))
             .FirstOrDefault();

@@ -30,17 +30,50 @@ internal static class DataProtectionAlerts
 
     public static IEnumerable<Notice> From(ClusterState state, long nowMs, NodeDowntime downtime) =>
         LostWrites(state, nowMs, downtime)
+            .Concat(StartingAfterFailover(state, nowMs, downtime))
             .Concat(UnreachableRepository(state))
             .Concat(UntestedRestores(state, nowMs))
             .Concat(MissingStandbys(state, nowMs))
             .Concat(MissingReplicas(state, nowMs));
 
+    /// <summary>
+    /// Continues the outage alert of a dead node until its instances serve again, which is when clients see it end.
+    /// </summary>
+    private static IEnumerable<Notice> StartingAfterFailover(ClusterState state, long nowMs, NodeDowntime downtime)
+    {
+        foreach (var job in state.Jobs.Values)
+        {
+            if (
+                FailoverJob.StartingOf(job, nowMs) is { } start
+                && state.Nodes.Find(job.Get(Job.From)) is { State: NodeState.Dead } node
+                && state.Running.Assignments.Find(start.Instance) is { } assignment
+                && !state.Running.IsServing(assignment)
+            )
+            {
+                var text = $"{node.Name} is dead; {start.Instance} is starting from its standby on {start.To}.";
+                yield return new Notice(AlertCode.NodeDeadWithInstances, $"node/{node.Name}", text)
+                {
+                    IsOutage = true,
+                    SinceMs = downtime.SinceMs(node, start.AtMs),
+                    Components = [start.Instance.Component],
+                    Instances = [start.Instance],
+                    Effect = $"{start.Instance} does not serve.",
+                    Command = $"pryvd job watch {job.Id}",
+                };
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reports a failover once the length of its outage is known, because the text is recorded and sent only once.
+    /// </summary>
     private static IEnumerable<Notice> LostWrites(ClusterState state, long nowMs, NodeDowntime downtime)
     {
         foreach (var job in state.Jobs.Values)
         {
             if (
                 nowMs - state.PastMs(job.ChangedMs) >= DataLossRetention.TotalMilliseconds
+                || FailoverJob.StartingOf(job, nowMs) is not null
                 || FailoverJob.LossOf(job) is not { } loss
                 || !state.Running.Components.ContainsKey(loss.Instance.Component)
             )
@@ -50,7 +83,10 @@ internal static class DataProtectionAlerts
 
             var from = job.Get(Job.From);
             var downMs = state.Nodes.Find(from) is { } node ? downtime.SinceMs(node, loss.AtMs) : 0;
-            var after = downMs > 0 ? $" after {Age.Format(loss.AtMs - downMs)}" : "";
+            var duration = job.Get(FailoverJob.ServingMs) is { } servingMs
+                ? $"an outage of {Age.Format(servingMs - downMs)}"
+                : Age.Format(loss.AtMs - downMs);
+            var after = downMs > 0 ? $" after {duration}" : "";
             var text = $"{loss.Instance} failed over to {loss.To}{after}. {loss.Writes}; they may still be on {from}.";
             yield return new Notice(AlertCode.WritesLost, $"instance/{loss.Instance}", text) { SinceMs = loss.AtMs };
         }

@@ -113,6 +113,15 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
             RequireFailoverPossible(state, assignment, request.MachineOff);
             await ChangeAsync(blocking.Id, actor, "component failover", Preempt, cancel);
         }
+        else if (
+            request is { FromStandby: true, IgnoreLease: true }
+            && JobRules.OpenJobOn(state, assignment.Instance) is { } waiting
+            && waiting.Kind == job.Kind
+        )
+        {
+            var changed = await ChangeAsync(waiting.Id, actor, "component failover", IgnoreLease, cancel);
+            return new WriteReply { Index = changed.Index, Versions = { waiting.Id } };
+        }
 
         var envelope = RequestIds.Envelope(request.RequestId, actor, MoveRequest.Start.Cause);
         envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
@@ -121,6 +130,8 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
 
         Job Preempt(Job other) => other.IsOpen ? JobPreemption.Preempt(state, other, assignment) : other;
+
+        static Job IgnoreLease(Job other) => other.IsOpen ? other.With(FailoverJob.IgnoreLease, true) : other;
     }
 
     /// <summary>

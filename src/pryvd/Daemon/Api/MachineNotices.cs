@@ -152,6 +152,11 @@ internal static class MachineNotices
                 $"instance/{warning.Subject}",
                 $"{warning.Subject} has no standby, because no copy to {node} has succeeded{CauseOf(warning)}"
             ),
+            NodeWarningKind.StandbyNotReady => new Notice(
+                AlertCode.StandbyNotReady,
+                $"instance/{warning.Subject}",
+                $"{warning.Subject} could not start on {node}, which stores its standby{CauseOf(warning)}"
+            ),
             NodeWarningKind.FrequentCrashes => new Notice(
                 AlertCode.FrequentCrashes,
                 $"instance/{warning.Subject}",

@@ -55,6 +55,11 @@ internal static class RunningNotices
                     $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum "
                         + "again. The reason is that another node may take over instances with 'home: anywhere', 'home: "
                         + "standby' or 'replicas'."
+                        + (
+                            leased.Exists(assignment => assignment.LongLease.TtlMs > 0)
+                                ? " An instance with 'home: standby' first keeps running for most of its failover delay."
+                                : ""
+                        )
                 ),
             ];
     }
@@ -141,12 +146,21 @@ internal static class RunningNotices
 
         if (shutDown[false].Any())
         {
-            var failoverMs = downMs == 0 ? 0 : downMs + state.Settings.StandbyAfterMs;
+            // A lease from before the delay was lowered must expire too.
+            var delayMs = shutDown[false]
+                .Max(assignment =>
+                    Math.Max(
+                        Standbys.FailoverDelay(state, assignment).TotalMilliseconds,
+                        Health.HealthTiming.WaitFor(assignment.LongLease.MaxTtl).TotalMilliseconds
+                    )
+                );
+            var failoverMs = downMs == 0 ? 0 : downMs + (long)delayMs;
             var when = failoverMs > nowMs ? $"in {Age.Format(failoverMs - nowMs)}" : "as soon as possible";
             yield return Create(
                 shutDown[false],
                 $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby {when}. "
-                    + $"'pryvd component failover {shutDown[false].First().Instance}' fails over now."
+                    + $"If the machine is off, 'pryvd component failover {shutDown[false].First().Instance} --machine-off' "
+                    + "fails over now."
                     + WithoutStandby(state, node, isAutomatic[true])
             ) with
             {

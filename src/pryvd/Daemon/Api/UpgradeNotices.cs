@@ -22,6 +22,7 @@ internal static class UpgradeNotices
             CommandVersions.Fourth,
             "standbys, alert notifications, and automatic rollback of failed versions even if their file has no 'update' key"
         ),
+        (CommandVersions.Sixth, "leases that keep instances with a standby running during a short network outage"),
     ];
 
     public static IEnumerable<Notice> Collect(ClusterState state) =>

@@ -241,9 +241,15 @@ internal sealed partial class World
                     Component = c.Component,
                     Ordinal = c.Ordinal,
                     Generation = c.Generation,
-                    TtlMs = 3_000,
+                    TtlMs = LeaseTtlMs,
                 })
         );
+        if (RevokesLeases)
+        {
+            reply.Leases.Clear();
+            reply.Revoked.Add(report.Claims);
+        }
+
         Deliver(new AgentEvent.ReportAnswered(report.Sequence, reply));
         if (report.Statuses.Count > 0)
         {

@@ -72,6 +72,10 @@ internal sealed partial class World
 
     public bool LeaderAcceptsHomes { get; set; } = true;
 
+    public long LeaseTtlMs { get; set; } = 3_000;
+
+    public bool RevokesLeases { get; set; }
+
     public long MaxLeaseMs { get; set; } = 4_000;
 
     /// <summary>The assignments for which a folder was requested.</summary>
@@ -88,7 +92,9 @@ internal sealed partial class World
     /// <summary>The driver's error message when a start fails.</summary>
     public Func<StartRequest, string> StartFault { get; set; } = _ => "no such program";
 
-    /// <summary>If true, a started run only begins to run when <see cref="FinishContainerStart"/> is called, like a container.</summary>
+    /// <summary>
+    /// If true, a started run only begins to run when <see cref="FinishContainerStart"/> is called, like a container.
+    /// </summary>
     public bool StartsLate { get; set; }
 
     /// <summary>If true, events queue up and are later delivered in one batch, as when the agent writes to a slow disk.</summary>

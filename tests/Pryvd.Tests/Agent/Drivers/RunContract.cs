@@ -324,6 +324,19 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "Slow")]
+    public async Task A_long_lease_ends_with_the_stop_signal()
+    {
+        await StartGuardAsync();
+        var request = Lab.Shell("trap 'exit 7' TERM; sleep 100 & wait", leaseEnd: DriverLab.BootMs() + 15_000);
+        await Lab.StartAsync(request);
+        var end = await Lab.EndOf(request);
+
+        Assert.Equal((RunEndCause.Fenced, 7), (end.Cause, end.ExitCode));
+        Assert.InRange(request.LeaseEndBootMs!.Value - end.EndedBootMs, 0, 15_000 / 4);
+    }
+
+    [Fact]
     public async Task A_start_with_an_expired_lease_is_rejected() =>
         await Assert.ThrowsAsync<DriverException>(() =>
             Lab.StartAsync(Lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() - 1))

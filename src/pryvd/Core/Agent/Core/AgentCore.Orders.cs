@@ -26,6 +26,14 @@ public sealed partial class AgentCore
         var isNew = _memory.Through == AssignmentStamp.None;
         foreach (var instance in _instances.Keys.Union(_assignments.Mine.Keys).ToList())
         {
+            if (
+                RuntimeOf(instance).Assignment is { IsLeased: true } previous
+                && _assignments.All.Find(instance.Parent)?.Supersedes(_self.Node, previous.Generation) == true
+            )
+            {
+                RevokeLease(RuntimeOf(instance));
+            }
+
             AcceptAssignment(RuntimeOf(instance), _assignments.Mine.GetValueOrDefault(instance), isNew);
         }
 
@@ -121,7 +129,7 @@ public sealed partial class AgentCore
         assignment.IsLeased
         && assignment.Generation <= _confirmed!.Value.Applied.Value
         && !runtime.Alive.Concat(runtime.LastEnd is { } last ? [last] : []).Any(run => run.Generation == assignment.Generation)
-            ? new InheritedLease(_nowMs + _assignments.MaxLeaseMs, _assignments.MaxLeaseMs)
+            ? new InheritedLease(_nowMs + _assignments.MaxLeaseMsOf(assignment), _assignments.MaxLeaseMsOf(assignment))
             : null;
 
     /// <summary>
@@ -262,6 +270,15 @@ public sealed partial class AgentCore
         _reporting = _reporting.Answered(reply.IntervalMs, reply.HomesMark);
         _confirmed = (new Epoch(reply.Epoch), new LogIndex(reply.Applied));
         OnRoutingAnswered(reply);
+        foreach (var claim in reply.Revoked.Where(_ => reply.Epoch == _assignments.Epoch.Value))
+        {
+            _parts[InstanceId.FromNumber(claim.Component, claim.Ordinal)]
+                .Select(RuntimeOf)
+                .Where(runtime => runtime.Assignment?.Generation == claim.Generation)
+                .ToList()
+                .ForEach(RevokeLease);
+        }
+
         var grants = reply
             .Leases.Where(_ => reply.Epoch == _assignments.Epoch.Value)
             .ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));
@@ -274,15 +291,26 @@ public sealed partial class AgentCore
             {
                 _instances[runtime.Instance] = runtime with
                 {
-                    Lease = LaterLease(
-                        runtime.Lease,
-                        new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)
-                    ),
+                    Lease = new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs),
                 };
             }
         }
     }
 
-    private static GrantedLease LaterLease(GrantedLease? current, GrantedLease granted) =>
-        current is not null && current.Stamp == granted.Stamp && current.EndBootMs > granted.EndBootMs ? current : granted;
+    /// <summary>
+    /// Kills the processes of an instance that another node has taken over. Their lease can still look valid here, because the
+    /// clock of a paused virtual machine stands still.
+    /// </summary>
+    private void RevokeLease(InstanceRuntime runtime)
+    {
+        runtime = runtime with { Lease = null };
+        foreach (var run in runtime.Alive.Where(run => run.LeaseEndBootMs > _nowMs))
+        {
+            Log(true, $"{runtime.Instance}: killing process #{run.Run}, because another node has taken over the instance.");
+            _effects.Add(new AgentEffect.ShortenLease(runtime.Instance, run.Run, _nowMs));
+            runtime = runtime.WithAlive(run with { LeaseEndBootMs = _nowMs });
+        }
+
+        _instances[runtime.Instance] = runtime;
+    }
 }

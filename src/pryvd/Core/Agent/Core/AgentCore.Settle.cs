@@ -9,6 +9,9 @@ public sealed partial class AgentCore
     private const int RunsReserved = 64;
     private const int ShortenRetryMs = 2_000;
 
+    /// <summary>The guard gets this much time to stop a process before its lease expires, so that it records the cause.</summary>
+    private const int GuardStopMs = 500;
+
     /// <summary>
     /// Maximum number of steps for one instance in one reconciliation pass. More steps mean that two rules contradict each other.
     /// </summary>
@@ -44,6 +47,7 @@ public sealed partial class AgentCore
             {
                 RenewLease(reconciled);
                 ShortenLease(RuntimeOf(instance));
+                StopBeforeLeaseEnds(RuntimeOf(instance));
                 SyncStopPolicy(RuntimeOf(instance));
                 StartChecks(RuntimeOf(instance));
                 NotifyReload(RuntimeOf(instance));
@@ -150,7 +154,7 @@ public sealed partial class AgentCore
             case LocalAction.Stop when IsStillNeeded(runtime, step.Run) || IsDraining(RuntimeOf(runtime.Instance), step.Run):
                 return false;
             case LocalAction.Stop:
-                Stop(runtime, step.Run);
+                Stop(runtime, step.Run, StopReason(runtime, step.Run), IsUnhealthy(runtime, step.Run));
                 return true;
             case LocalAction.Verify:
                 _instances[runtime.Instance] = runtime with { Verifying = runtime.Current!.Run };
@@ -270,15 +274,15 @@ public sealed partial class AgentCore
         );
     }
 
-    private void Stop(InstanceRuntime runtime, long run)
+    private void Stop(InstanceRuntime runtime, long run, string reason, bool isUnhealthy)
     {
         _instances[runtime.Instance] = StopChecks(runtime) with
         {
             StopRequested = runtime.StopRequested.Add(run),
-            StoppedUnhealthy = IsUnhealthy(runtime, run) ? runtime.Health : runtime.StoppedUnhealthy,
+            StoppedUnhealthy = isUnhealthy ? runtime.Health : runtime.StoppedUnhealthy,
         };
         _effects.Add(new AgentEffect.Stop(runtime.Instance, run, StopOf(runtime)));
-        Log(false, $"{runtime.Instance}: stopping process #{run}: {StopReason(runtime, run)}.");
+        Log(false, $"{runtime.Instance}: stopping process #{run}: {reason}.");
     }
 
     private StopPolicy StopOf(InstanceRuntime runtime) =>
@@ -347,8 +351,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Shortens a lease that was extended for a planned daemon restart. An extended lease would delay a failover if this node
-    /// failed.
+    /// Shortens a lease after a planned daemon restart, or after the failover delay was lowered. The longer lease would delay a
+    /// failover if this node failed.
     /// </summary>
     private void ShortenLease(InstanceRuntime runtime)
     {
@@ -357,9 +361,7 @@ public sealed partial class AgentCore
             return;
         }
 
-        var longLeased = runtime
-            .Alive.Where(r => runtime.BelongsToAssignment(r) && r.LeaseEndBootMs > lease.EndBootMs + lease.TtlMs)
-            .ToList();
+        var longLeased = runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && r.LeaseEndBootMs > lease.EndBootMs).ToList();
         if (
             longLeased.Count == 0
             || _reporting.IsStopping
@@ -371,8 +373,36 @@ public sealed partial class AgentCore
         }
 
         _effects.AddRange(longLeased.Select(run => new AgentEffect.ShortenLease(runtime.Instance, run.Run, lease.EndBootMs)));
-        Change(runtime.Instance, f => f with { ShortenedAtMs = _nowMs });
+
+        // Renewals continue from the new expiry at once. The old expiry is reported until a listing shows that it is gone.
+        var shortened = runtime with { ShortenedAtMs = _nowMs, RequestedLeaseEndMs = runtime.LeasedUntilMs };
+        _instances[runtime.Instance] = longLeased.Aggregate(shortened, (f, run) =>
+            f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs })
+        );
         _listAtMs = Math.Min(_listAtMs, _nowMs + ListRetryMs);
+    }
+
+    /// <summary>Until 0.7: sends the stop signal before a lease expires, because a guard of 0.5 only kills the process.</summary>
+    private void StopBeforeLeaseEnds(InstanceRuntime runtime)
+    {
+        if (
+            runtime is not { Lease: { } lease, Current: { LeaseEndBootMs: { } endMs } run }
+            || runtime.StopRequested.Contains(run.Run)
+        )
+        {
+            return;
+        }
+
+        var stopAtMs = LeaseStop.SignalAtMs(endMs, lease.TtlMs, StopOf(runtime).GraceMs) + GuardStopMs;
+        if (_nowMs >= stopAtMs)
+        {
+            Stop(runtime, run.Run, "its lease is about to expire", isUnhealthy: false);
+            Wake(_nowMs);
+        }
+        else
+        {
+            Wake(stopAtMs ?? long.MaxValue);
+        }
     }
 
     private void StartChecks(InstanceRuntime runtime)
@@ -451,12 +481,23 @@ public sealed partial class AgentCore
         if (_nowMs >= _reporting.DueAtMs)
         {
             _reporting = _reporting.Sent(_nowMs) with { RoutingIndex = _routingIndex, AwaitsRouting = _awaitsRouting };
-            _effects.Add(
-                new AgentEffect.Report(
-                    _reporting.Message(_self, _measure, _assignments, _isListed, PartAggregator.Aggregate(_instances.Values)),
-                    _reporting.TimeoutMs
-                )
+            var report = _reporting.Message(
+                _self,
+                _measure,
+                _assignments,
+                _isListed,
+                PartAggregator.Aggregate(_instances.Values)
             );
+            _effects.Add(new AgentEffect.Report(report, _reporting.TimeoutMs));
+
+            // The leader releases a lease that the report does not claim, so no process may start under it any more.
+            var claimed = report.Claims.Select(claim => InstanceId.FromNumber(claim.Component, claim.Ordinal)).ToHashSet();
+            foreach (
+                var runtime in _instances.Values.Where(f => f.Lease is not null && !claimed.Contains(f.Instance.Parent)).ToList()
+            )
+            {
+                _instances[runtime.Instance] = runtime with { Lease = null };
+            }
         }
 
         Wake(_reporting.DueAtMs);

@@ -248,6 +248,16 @@ public sealed partial class AgentCore
             return;
         }
 
+        // The listing reflects all renewals so far, so its result replaces them. This is how a shortened lease is confirmed.
+        foreach (var runtime in _instances.Values.Where(runtime => runtime.RequestedLeaseEndMs > 0).ToList())
+        {
+            _instances[runtime.Instance] = runtime with
+            {
+                ListedLeaseEndMs = Math.Max(runtime.ListedLeaseEndMs, runtime.RequestedLeaseEndMs),
+                RequestedLeaseEndMs = 0,
+            };
+        }
+
         _isListing = true;
         _effects.Add(new AgentEffect.ListRuns());
     }
@@ -261,7 +271,12 @@ public sealed partial class AgentCore
         {
             var runtime = RuntimeOf(instance);
             var known = runtime.Alive;
-            _instances[instance] = runtime with { Alive = [], StopRequested = [] };
+            _instances[instance] = runtime with
+            {
+                Alive = [],
+                StopRequested = [],
+                ListedLeaseEndMs = runsByInstance[instance].Where(r => r.End is null).Max(r => r.LeaseEndBootMs) ?? 0,
+            };
             foreach (var run in runsByInstance[instance].OrderBy(r => r.Run))
             {
                 AdoptRun(run, known);

@@ -127,8 +127,13 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// </summary>
     public InheritedLease? PreviousLease { get; init; }
 
-    /// <summary>The latest lease expiry that this daemon asked the driver to set. The call may still be in flight.</summary>
+    /// <summary>
+    /// The latest lease expiry sent to the driver since the last listing began. The call may still be in flight.
+    /// </summary>
     public long RequestedLeaseEndMs { get; init; }
+
+    /// <summary>The latest lease expiry in the driver's last listing, or that the listing in progress may show.</summary>
+    public long ListedLeaseEndMs { get; init; }
 
     /// <summary>When the driver was last asked to shorten a lease.</summary>
     public long? ShortenedAtMs { get; init; }
@@ -205,12 +210,15 @@ public sealed record InstanceRuntime(InstanceId Instance)
         Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
 
     /// <summary>
-    /// The latest time at which any lease of the instance may expire, on CLOCK_BOOTTIME. Includes renewals in progress and a
-    /// lease from before this node was reinstalled.
+    /// The latest time at which any lease of the instance may expire, on CLOCK_BOOTTIME. Includes renewals in progress, a
+    /// lease that no process uses yet, and a lease from before this node was reinstalled.
     /// </summary>
     public long LeasedUntilMs =>
         Math.Max(
-            Math.Max(RequestedLeaseEndMs, PreviousLease?.EndBootMs ?? 0),
+            Math.Max(
+                Math.Max(RequestedLeaseEndMs, ListedLeaseEndMs),
+                Math.Max(Lease?.EndBootMs ?? 0, PreviousLease?.EndBootMs ?? 0)
+            ),
             Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max()
         );
 

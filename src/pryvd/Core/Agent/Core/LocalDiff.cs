@@ -586,7 +586,7 @@ public static class LocalDiff
         return runtime.LastEnd is { End.Cause: RunEndCause.Fenced } last && runtime.BelongsToAssignment(last)
             ? LocalStep.Status(
                 InstanceState.Fenced,
-                "the instance's lease expired and the instance was killed; it starts again when the leader grants a new lease"
+                "the instance's lease expired and the instance was stopped; it starts again when the leader grants a new lease"
             )
             : LocalStep.Status(InstanceState.Pending, "waits for the leader to grant its lease");
     }
@@ -638,7 +638,7 @@ public static class LocalDiff
         return end switch
         {
             { Cause: RunEndCause.OutOfMemory } => "the process ran out of memory and was killed",
-            { Cause: RunEndCause.Fenced } => "the process's lease expired, so it was killed",
+            { Cause: RunEndCause.Fenced } => "the process's lease expired, so it was stopped",
             { Cause: RunEndCause.Lost } => "the process and its supervisor both exited; the exit code is unknown",
             { Signal: > 0 } => string.Create(CultureInfo.InvariantCulture, $"the process was killed by signal {end.Signal}"),
             { ExitCode: { } code } => string.Create(CultureInfo.InvariantCulture, $"the process exited with code {code}"),

@@ -16,7 +16,7 @@ namespace Pryvd.Agent.Core;
 /// The status that the cluster has recorded for each instance. Statuses from earlier assignments are left out.
 /// </param>
 /// <param name="MaxLeaseMs">
-/// Maximum time for which a lease that was granted to this node earlier can remain valid, as measured on any node's clock.
+/// Maximum time for which a short lease that this node was granted can remain valid, as measured on any node's clock.
 /// </param>
 public sealed record NodeAssignments(
     Epoch Epoch,
@@ -47,6 +47,13 @@ public sealed record NodeAssignments(
     /// </summary>
     public ImmutableHashSet<InstanceId> Unverified { get; init; } = [];
 
+    /// <summary>The assignments of all nodes.</summary>
+    public AssignmentTable All { get; init; } = AssignmentTable.Empty;
+
+    /// <summary>Returns the maximum time for which an earlier lease of the instance can remain valid.</summary>
+    public long MaxLeaseMsOf(Assignment assignment) =>
+        Math.Max(MaxLeaseMs, (long)HealthTiming.WaitFor((assignment.Parent ?? assignment).LongLease.MaxTtl).TotalMilliseconds);
+
     public static NodeAssignments FromState(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
     {
         var mine = state.Running.Assignments.On(self).SelectMany(ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a);
@@ -70,6 +77,7 @@ public sealed record NodeAssignments(
             (long)maxLease.TotalMilliseconds
         )
         {
+            All = state.Running.Assignments,
             RecordsNotes = state.Cluster?.ClusterVersion >= Commands.CommandVersions.Fifth,
         };
     }

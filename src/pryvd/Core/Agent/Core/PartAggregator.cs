@@ -143,7 +143,7 @@ internal static class PartAggregator
                 // until they have exited (invariant 7 in docs/promises.md).
                 Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
                 Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
-                RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.RequestedLeaseEndMs)),
+                RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.LeasedUntilMs)),
                 Status = parent.Status is { State: InstanceState.Stopped } status
                     ? status with
                     {
@@ -198,7 +198,7 @@ internal static class PartAggregator
             Alive = [.. parts.SelectMany(part => part.Alive)],
             Starting = parts.Select(part => part.Starting).FirstOrDefault(run => run is not null),
             PreviousLease = parts.Select(part => part.PreviousLease).OfType<InheritedLease>().MaxBy(lease => lease.EndBootMs),
-            RequestedLeaseEndMs = parts.Max(part => part.RequestedLeaseEndMs),
+            RequestedLeaseEndMs = parts.Max(part => part.LeasedUntilMs),
             Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
             Status = parts.TrueForAll(part => part.Status is not null) ? StatusOf(parts) : null,
         };

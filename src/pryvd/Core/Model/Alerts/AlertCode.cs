@@ -39,7 +39,7 @@ public sealed record AlertCode(
         "leased_instances_stopped",
         NoticeKind.Cluster,
         AlertSeverity.Critical,
-        "Instances with automatic failover are stopped on this node until the quorum is back.",
+        "Instances with automatic failover stop on this node when their leases expire, until the quorum is back.",
         "These instances do not serve on this node.",
         "pryvd raft peers --stale"
     );
@@ -391,6 +391,15 @@ public sealed record AlertCode(
         NoticeKind.Standby,
         AlertSeverity.Critical,
         "An instance should have a standby, but no node can store it, its node is dead, or no copy has succeeded.",
+        "{name} cannot fail over if its machine is lost.",
+        "pryvd component explain {name}"
+    );
+
+    public static readonly AlertCode StandbyNotReady = Register(
+        "standby_not_ready",
+        NoticeKind.Standby,
+        AlertSeverity.Critical,
+        "The node that stores a standby lacks the memory, the CPU, a port or an image to run the instance.",
         "{name} cannot fail over if its machine is lost.",
         "pryvd component explain {name}"
     );

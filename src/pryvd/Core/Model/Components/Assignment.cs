@@ -125,6 +125,12 @@ public sealed record Assignment
     /// </summary>
     public bool IsLeased => Spec.IsLeased && Role != InstanceRole.Follower;
 
+    public LongLease LongLease { get; init; }
+
+    /// <summary>Whether the right to accept writes that a node had in the given generation has passed to another node.</summary>
+    public bool Supersedes(NodeId node, long generation) =>
+        Generation > generation && (Node != node || Role == InstanceRole.Follower);
+
     /// <summary>Whether the instance should run. A stopped instance keeps its data folder.</summary>
     public required bool Wanted { get; init; }
 

@@ -40,6 +40,7 @@ public static class Clones
             Replicas = 1,
             Backup = false,
             StandbyMs = original.KeepsData ? 0 : null,
+            StandbyAfterMs = null,
             Home = original.Home == HomePolicy.Standby ? HomePolicy.Wait : original.Home,
             Priority = 0,
             Update = original.Update is { } policy ? policy with { Canary = 0, Rollback = true, RollsBackData = false } : null,

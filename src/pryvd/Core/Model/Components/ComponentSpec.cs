@@ -235,6 +235,9 @@ public sealed record ComponentSpec
     /// </summary>
     public int? StandbyMs { get; init; }
 
+    /// <summary>The delay of an automatic failover to the standby, or null to use the cluster's setting.</summary>
+    public int? StandbyAfterMs { get; init; }
+
     /// <summary>Whether cluster-wide backups include the component's data.</summary>
     public bool Backup { get; init; } = true;
 

@@ -63,6 +63,22 @@ public static partial class SpecRules
             yield return new SpecError("standby", message);
         }
 
+        if (spec.StandbyAfterMs is < 0 or > Standbys.MaxIntervalMs)
+        {
+            yield return new SpecError(
+                "standby_after",
+                $"standby_after must be at most {FormatDuration(Standbys.MaxIntervalMs)}"
+            );
+        }
+
+        if (spec is { StandbyAfterMs: not null, Home: not HomePolicy.Standby })
+        {
+            yield return new SpecError(
+                "standby_after",
+                "only a component with 'home: standby' fails over automatically; add that, or remove 'standby_after'"
+            );
+        }
+
         if (spec is { Home: HomePolicy.Standby, StandbyMs: 0 })
         {
             yield return new SpecError(

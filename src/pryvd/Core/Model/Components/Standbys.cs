@@ -43,6 +43,16 @@ public static class Standbys
     }
 
     /// <summary>
+    /// Returns how long the instance's node must be unresponsive before a failover. The component's latest spec counts, because
+    /// an instance on a dead node receives no update.
+    /// </summary>
+    public static TimeSpan FailoverDelay(ClusterState state, Assignment assignment) =>
+        TimeSpan.FromMilliseconds(
+            state.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Spec.StandbyAfterMs
+                ?? state.Settings.StandbyAfterMs
+        );
+
+    /// <summary>
     /// Returns true if the instance's data must be snapshotted for a possible rollback before the instance is updated.
     /// </summary>
     /// <param name="component">The component with the new version.</param>

@@ -54,6 +54,11 @@ public static class AssignmentRow
             Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             Rollback = RollbackDataRow.Read(row),
             History = DataHistoryRow.Read(row),
+            LongLease = new LongLease(
+                row.OptionalNumber("lease_ms"),
+                row.OptionalNumber("max_lease_ms"),
+                row.OptionalNumber("lease_changed")
+            ),
             Reason = row.Text("reason"),
             Changed = row.Index("changed"),
         });
@@ -135,6 +140,9 @@ public static class AssignmentRow
             .OptionalText("standby", item.Standby?.Value)
             .Rollback(item.Rollback)
             .History(item.History)
+            .OptionalNumber("lease_ms", item.LongLease.TtlMs)
+            .OptionalNumber("max_lease_ms", item.LongLease.MaxTtlMs)
+            .OptionalNumber("lease_changed", item.LongLease.ChangedIndex)
             .OptionalText("role", item.Role == InstanceRole.Alone ? null : item.Role.Word())
             .Text("reason", item.Reason);
 

@@ -65,6 +65,15 @@ internal static class Codecs
         (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
     );
 
+    /// <summary>A duration in milliseconds, or null if the key is absent.</summary>
+    public static readonly FieldCodec<int?> OptionalTime = new ScalarCodec<int?>(
+        new DurationSchema(),
+        text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
+        ms => Quantities.Time(ms ?? 0),
+        (row, name) => row.IsNull(name) ? null : row.Int(name),
+        (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
+    );
+
     /// <summary>CPU in millicores.</summary>
     public static readonly FieldCodec<int> Cpu = Amount(
         new CpuSchema(),

@@ -610,6 +610,16 @@ internal static class SpecFields
                 since: 4
             )
             .Add(
+                "standby_after",
+                Codecs.OptionalTime,
+                s => s.StandbyAfterMs,
+                (s, ms) => s with { StandbyAfterMs = ms },
+                "how long the instance's node must be unresponsive before `home: standby` fails over, such as `30s`",
+                "the setting `pryvd.standby.after`",
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
+            .Add(
                 "unit",
                 new MapCodec<IReadOnlyList<string>>(
                     Codecs.Strings,

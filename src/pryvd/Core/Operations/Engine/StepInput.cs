@@ -28,10 +28,10 @@ public sealed record StepInput
     public Func<NodeId, bool> IsResponsive { get; init; } = _ => false;
 
     /// <summary>
-    /// Returns how long ago all leases of a node that has stopped reporting were certain to have expired. Returns zero for any
-    /// other node.
+    /// Returns how long ago the instance's lease was certain to have expired, if its node has stopped reporting. Otherwise
+    /// returns zero.
     /// </summary>
-    public Func<NodeId, TimeSpan> FencedFor { get; init; } = _ => TimeSpan.Zero;
+    public Func<Assignment, TimeSpan> FencedFor { get; init; } = _ => TimeSpan.Zero;
 
     /// <summary>Whether the recorded status of an instance matches its node's latest report.</summary>
     public Func<Assignment, bool> HasReported { get; init; } = _ => false;

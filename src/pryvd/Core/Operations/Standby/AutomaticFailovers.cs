@@ -54,12 +54,12 @@ public static class AutomaticFailovers
         state.Nodes.Find(assignment.Node) is null or { IsRemoved: true }
         || (
             state.Nodes.Find(assignment.Node)!.State == NodeState.Dead
-            && silenceOf(assignment.Node) >= TimeSpan.FromMilliseconds(state.Settings.StandbyAfterMs)
+            && silenceOf(assignment.Node) >= Standbys.FailoverDelay(state, assignment)
         );
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
-        && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
+        && timeMs - state.PastMs(lost.SinceMs) >= Standbys.FailoverDelay(state, assignment).TotalMilliseconds;
 
     /// <summary>
     /// Whether a failover may start now. It may not while another job works on the instance, unless that job can be aborted.

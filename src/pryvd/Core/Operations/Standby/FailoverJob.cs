@@ -16,6 +16,12 @@ public static class FailoverJob
     /// <summary>Set if the leader started the failover automatically.</summary>
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
+    /// <summary>Set if an operator stated that the old machine is off, so that the job need not wait for its lease.</summary>
+    public static readonly JobField<bool> IgnoreLease = JobField.Flag("ignore_lease");
+
+    /// <summary>When the instance began to serve on its new node. Absent until then.</summary>
+    public static readonly JobField<long?> ServingMs = JobField.OptionalInteger("serving_ms");
+
     /// <summary>
     /// A number that identifies the instance's data as it was when the job started. The number changes whenever the data is
     /// replaced, for example by a restore.
@@ -199,6 +205,16 @@ public static class FailoverJob
             }
         }
 
+        // The wait comes before the stop, so that the instance is not interrupted if its node returns in the meantime.
+        var isNodeDown = JobPreemption.IsNodeDown(input.State, assignment.Node);
+        if (isNodeDown && !job.Get(IgnoreLease) && !input.IsFenced(assignment))
+        {
+            return StepResult.Wait(
+                $"waiting for the lease of {assignment.Instance} to expire, because {job.Get(Job.From)} may still be running it. "
+                    + $"If that machine is off, 'pryvd component failover {assignment.Instance} --machine-off' ends the wait"
+            );
+        }
+
         if (assignment.Wanted)
         {
             return StepResult.Wait($"stopping {assignment.Instance} on {job.Get(Job.From)}") with
@@ -215,7 +231,7 @@ public static class FailoverJob
             };
         }
 
-        if (!input.IsFenced(assignment) && !input.HasStopped(assignment))
+        if (!isNodeDown && !input.HasStopped(assignment))
         {
             return StepResult.Wait($"waiting until {assignment.Instance} is known to have stopped on {job.Get(Job.From)}");
         }
@@ -282,7 +298,7 @@ public static class FailoverJob
     /// instance may have accepted writes until then. Returns null if the instance has no lease and so may still be running.
     /// </summary>
     private static long? LeaseEndMs(StepInput input, Assignment assignment) =>
-        assignment.IsLeased ? input.NowMs - (long)input.FencedFor(assignment.Node).TotalMilliseconds : null;
+        assignment.IsLeased ? input.NowMs - (long)input.FencedFor(assignment).TotalMilliseconds : null;
 
     private static StepResult Start(Job job, StepInput input)
     {
@@ -314,7 +330,10 @@ public static class FailoverJob
 
         if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
         {
-            return StepResult.Done($"{instance} runs on {job.Get(To)} {DescribeData(job)}. {oldDataText}");
+            return StepResult.Done($"{instance} runs on {job.Get(To)} {DescribeData(job)}. {oldDataText}") with
+            {
+                Job = job.With(ServingMs, input.State.PastMs(status!.SinceMs)),
+            };
         }
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
@@ -338,6 +357,21 @@ public static class FailoverJob
         }
 
         return (instance, job.Get(To), snapshotMs + job.Get(AgeMs), LostWrites(job));
+    }
+
+    /// <summary>
+    /// Returns the instance that the job has reassigned and that is still starting, with the time of the reassignment. Returns
+    /// null for any other job, and once the start has timed out.
+    /// </summary>
+    public static (InstanceId Instance, string To, long AtMs)? StartingOf(Job job, long nowMs)
+    {
+        if (job is not { Kind: Name, IsOpen: true } || job.Get(FailedOver) is not { } instance)
+        {
+            return null;
+        }
+
+        var atMs = job.Get(SnapshotMs) + job.Get(AgeMs);
+        return nowMs - atMs < StartTimeout.TotalMilliseconds ? (instance, job.Get(To), atMs) : null;
     }
 
     private static string DescribeData(Job job) =>

@@ -22,6 +22,7 @@ internal sealed class VersionFolders(AgentPaths paths)
     private readonly List<string> _acquired = [];
     private readonly Dictionary<string, long> _unneededSince = new(StringComparer.Ordinal);
     private AgentEffect.KeepVersions? _needed;
+    private HashSet<string> _preloaded = [];
 
     /// <summary>How long to keep an unused component version that may be needed again.</summary>
     public TimeSpan ShortRetention { get; init; } = TimeSpan.FromMinutes(10);
@@ -34,6 +35,15 @@ internal sealed class VersionFolders(AgentPaths paths)
         lock (_gate)
         {
             _needed = needed;
+        }
+    }
+
+    /// <summary>Sets which versions stay on disk because their instances may fail over to this node.</summary>
+    public void SetPreloaded(IEnumerable<VersionKey> keys)
+    {
+        lock (_gate)
+        {
+            _preloaded = [.. keys.Select(paths.Version)];
         }
     }
 
@@ -150,6 +160,7 @@ internal sealed class VersionFolders(AgentPaths paths)
         );
         var name = Path.GetFileName(finalPath);
         return _acquired.Contains(finalPath)
+            || _preloaded.Contains(finalPath)
             || (
                 _needed is { } needed
                 && (

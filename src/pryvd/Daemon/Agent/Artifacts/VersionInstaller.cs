@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.ComponentModel;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
@@ -26,6 +27,7 @@ internal sealed class VersionInstaller(
     private const int MaxPrepareOutput = 1 << 20;
 
     private readonly Lock _tidying = new();
+    private readonly ConcurrentDictionary<VersionKey, Task> _installing = new();
 
     public VersionFolders Folders { get; } = new(self.Paths);
 
@@ -47,6 +49,13 @@ internal sealed class VersionInstaller(
         CancellationToken cancel
     )
     {
+        // A failover can need a version that is still being preloaded.
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        while (!_installing.TryAdd(key, done.Task))
+        {
+            await _installing.GetValueOrDefault(key, Task.CompletedTask).WaitAsync(cancel);
+        }
+
         try
         {
             var folder = self.Paths.Version(key);
@@ -58,6 +67,8 @@ internal sealed class VersionInstaller(
         finally
         {
             Folders.Release(key);
+            _installing.TryRemove(key, out _);
+            done.SetResult();
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Agent.Core;
+using Pryvd.Health;
 
 namespace Pryvd.Agent.HostInfo;
 
@@ -24,6 +25,8 @@ internal sealed class NodeMeter(string dataDir)
     /// </summary>
     private const int Step = 10;
 
+    public static NodeCapacity ReadCapacity() => CapacityOf(Memory().TotalKb);
+
     public NodeMeasure Measure(IReadOnlyDictionary<string, string> tags, int? scoreOfPlugins)
     {
         var memory = Memory();
@@ -33,9 +36,10 @@ internal sealed class NodeMeter(string dataDir)
             memory.AvailableKb / (double)memory.TotalKb,
             disk.AvailableFreeSpace / (double)disk.TotalSize
         );
+        var capacity = CapacityOf(memory.TotalKb);
         return new NodeMeasure(
-            Environment.ProcessorCount * 1_000,
-            (int)(memory.TotalKb >> 10),
+            capacity.CpuMillis,
+            capacity.MemoryMb,
             disk.AvailableFreeSpace >> 20,
             Math.Min(own, scoreOfPlugins ?? own),
             tags
@@ -51,6 +55,8 @@ internal sealed class NodeMeter(string dataDir)
         var worst = Math.Min(Math.Min(Math.Max(2 - load, MinLoadScore), memory / SpareMemory), disk / SpareDisk);
         return (int)Math.Ceiling(Math.Clamp(worst, 0, 1) * 100 / Step) * Step;
     }
+
+    private static NodeCapacity CapacityOf(long memoryKb) => new(Environment.ProcessorCount * 1_000, (int)(memoryKb >> 10));
 
     private static double Load() => double.Parse(File.ReadAllText("/proc/loadavg").Split(' ')[0], CultureInfo.InvariantCulture);
 

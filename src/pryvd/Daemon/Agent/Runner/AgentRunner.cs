@@ -26,6 +26,9 @@ internal sealed class AgentRunner(
 {
     private const int InboxSize = 4_096;
 
+    /// <summary>How many timeouts a stopping daemon waits for the leader, so that an election does not cost its leases.</summary>
+    private const int StopReportAttempts = 3;
+
     /// <summary>Maximum number of events that the agent's state machine handles in one batch.</summary>
     private const int MaxBatchSize = 256;
 
@@ -59,6 +62,7 @@ internal sealed class AgentRunner(
     private readonly RemovalDetector _removal = new(context.Session);
     private EffectRunner? _effectRunner;
     private long _lastReport;
+    private bool _holdsLeases;
     private volatile PluginResults _tags = PluginResults.None;
 
     public AgentContext Context => context;
@@ -84,6 +88,7 @@ internal sealed class AgentRunner(
             FollowDriverAsync(),
             Repeat(new PeriodicTask("collecting this node's resource usage", MeasureInterval, _ => MeasureAsync())),
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
+            Repeat(new FailoverPreparer(context).Periodic),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
             RunWithRestart("deleting unused files", effectRunner.PruneAsync),
             RunWithRestart("reading the replication positions of replicas", () =>
@@ -107,7 +112,7 @@ internal sealed class AgentRunner(
     public async Task PrepareStopAsync(TimeSpan timeout)
     {
         await _inbox.Writer.WriteAsync(new AgentEvent.StopPlanned());
-        await Task.WhenAny(_stopAnswered.Task, context.Session.Ended, Task.Delay(timeout));
+        await Task.WhenAny(_stopAnswered.Task, context.Session.Ended, Task.Delay(timeout * StopReportAttempts));
         if (_effectRunner is { } effectRunner)
         {
             await Task.WhenAny(effectRunner.WhenDoneAsync(), Task.Delay(timeout));
@@ -223,20 +228,21 @@ internal sealed class AgentRunner(
 
     /// <summary>
     /// Before a planned stop, the daemon sends the leader a report that asks for longer leases, so that instances keep running.
-    /// Watches for the reply to the first such report.
+    /// Watches for the reply to such a report. A node that holds leases keeps trying if a report fails.
     /// </summary>
     private void TrackStopReport(IReadOnlyList<AgentEffect> effects, List<AgentEvent> events)
     {
         if (_lastReport == 0)
         {
-            _lastReport = effects.OfType<AgentEffect.Report>().FirstOrDefault(report => report.Message.Stopping)?.Message.Sequence
-                ?? 0;
+            var first = effects.OfType<AgentEffect.Report>().FirstOrDefault(report => report.Message.Stopping)?.Message;
+            (_lastReport, _holdsLeases) = (first?.Sequence ?? 0, first?.Claims.Any(claim => claim.HeldMs > 0) == true);
         }
 
         if (
             _lastReport > 0
             && events.Any(one =>
-                ((one as AgentEvent.ReportAnswered)?.Sequence ?? (one as AgentEvent.ReportFailed)?.Sequence) >= _lastReport
+                (one as AgentEvent.ReportAnswered)?.Sequence >= _lastReport
+                || (!_holdsLeases && (one as AgentEvent.ReportFailed)?.Sequence >= _lastReport)
             )
         )
         {

@@ -38,7 +38,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private readonly SemaphoreSlim _versions = new(MaxConcurrentInstalls);
     private readonly SemaphoreSlim _images = new(MaxConcurrentInstalls);
     private readonly Lock _gate = new();
-    private readonly HashSet<Task> _work = [];
+    private readonly Dictionary<Task, AgentEffect> _work = [];
     private readonly FolderWorkQueue _folderQueue = new();
 
     public EffectRunner(AgentContext context, Func<AgentEvent, ValueTask> post, CancellationToken stop)
@@ -90,11 +90,13 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>Completes when all actions started so far have finished.</summary>
-    public Task WhenDoneAsync()
+    public Task WhenDoneAsync() => WhenDoneAsync<AgentEffect>();
+
+    private Task WhenDoneAsync<TEffect>()
     {
         lock (_gate)
         {
-            return Task.WhenAll(_work.ToList());
+            return Task.WhenAll(_work.Where(item => item.Value is TEffect).Select(item => item.Key).ToList());
         }
     }
 
@@ -275,7 +277,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         var task = Task.Run(() => GuardedAsync(effect, work));
         lock (_gate)
         {
-            _work.Add(task);
+            _work.Add(task, effect);
         }
 
         _ = task.ContinueWith(
@@ -584,6 +586,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     /// <summary>Sends the driver's process list to the agent core.</summary>
     private async Task ListAsync()
     {
+        // The core relies on the list to reflect every earlier renewal.
+        await WhenDoneAsync<AgentEffect.SetLease>();
         var runs = await _context.Driver.ListAsync(_stop);
         await _post(new AgentEvent.RunsListed([.. runs.Where(IsOfInstance)]));
     }

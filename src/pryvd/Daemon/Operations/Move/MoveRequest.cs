@@ -55,7 +55,7 @@ internal static class MoveRequest
 
         if (request.FromStandby)
         {
-            return FailoverJob.Create(instance, request.MachineOff);
+            return FailoverJob.Create(instance, request.MachineOff).With(FailoverJob.IgnoreLease, request.IgnoreLease);
         }
 
         return request.WithoutData

@@ -117,7 +117,7 @@ function warningOf({ status, failure, heard }) {
     : status.state === 'joining' ? 'This node is joining its cluster.'
     : status.problem ? `This node has stopped: ${status.problem}`
     : status.denial ? `The cluster no longer accepts this node. ${status.denial}`
-    : `No leader: an election needs ${most(status.members.filter(member => member.role !== 'learner').map(member => member.name))}. Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what ${status.node} knew ${age < 0 ? 'last' : `${duration(age)} ago`}.`);
+    : `No leader: an election needs ${most(status.members.filter(member => member.role !== 'learner').map(member => member.name))}. Nothing can be changed. Running instances continue, except those with automatic failover, which stop when their leases expire. This is what ${status.node} knew ${age < 0 ? 'last' : `${duration(age)} ago`}.`);
 }
 
 document.querySelector('nav').append(...tabs.map(([, tab]) => tab));

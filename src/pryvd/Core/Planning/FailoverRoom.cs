@@ -1,0 +1,45 @@
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Planning;
+
+/// <summary>Checks in advance whether a node has the CPU, memory and ports to take over an instance.</summary>
+public static class FailoverRoom
+{
+    /// <summary>
+    /// Returns what would block a failover to the node, or null. The other instances that would fail over from the same machine
+    /// count too. The CPU and memory of clones do not count (<see cref="DisplacedClones"/>).
+    /// </summary>
+    public static string? FindObstacle(AssignmentTable assignments, Assignment assignment, NodeId node, NodeCapacity capacity)
+    {
+        var arriving = assignments
+            .On(assignment.Node)
+            .Where(other =>
+                other.Instance != assignment.Instance && other.Standby == node && other.Spec.Home == HomePolicy.Standby
+            );
+        var reserved = assignments
+            .On(node)
+            .Where(other => other.Spec.Cloned is null)
+            .Concat(arriving)
+            .Select(other => other.Spec.Resources);
+        var needed = assignment.Spec.Resources;
+        if (needed.MemoryMb > 0 && needed.MemoryMb + reserved.Sum(other => (long)other.MemoryMb) > capacity.MemoryMb)
+        {
+            return $"other instances leave less than the {needed.MemoryMb} MiB of memory that it needs";
+        }
+
+        if (needed.CpuMillis > 0 && needed.CpuMillis + reserved.Sum(other => (long)other.CpuMillis) > capacity.CpuMillis)
+        {
+            return $"other instances leave less than the {needed.CpuMillis} millicores of CPU that it needs";
+        }
+
+        var conflicts =
+            from port in assignment.Spec.Ports
+            where port.Fixed is not null
+            from other in assignments.On(node)
+            where other.AllPorts.Values.Contains(port.Fixed!.Value)
+            select $"port {port.Fixed} is taken by {other.Instance}";
+        return conflicts.FirstOrDefault();
+    }
+}
