@@ -37,7 +37,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         var sources = await SourcesAsync();
         if (sources.Count <= 1)
         {
-            await PrintSource(request.Instance, isOneOfMany: false);
+            await PrintSource(sources.SingleOrDefault(request.Instance), isOneOfMany: false);
         }
         else if (request.Follow)
         {
