@@ -20,9 +20,11 @@ internal static class CommandTree
         ("cluster", globals =>
             Noun(
                 "cluster",
-                "Set up a cluster on bare machines, over ssh",
+                "Create, upgrade or restore a cluster, over ssh",
                 ClusterCreate.Create(globals),
-                ClusterUpgrade.Create(globals)
+                ClusterUpgrade.Create(globals),
+                ClusterRestore.Create(globals),
+                ClusterRecoveryFile.Create(globals)
             )
         ),
         ("init", InitVerb.Create),

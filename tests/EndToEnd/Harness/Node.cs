@@ -64,6 +64,8 @@ public sealed class Node : IDisposable
 
     public Pryv.V1.Components.ComponentsClient Components => new(_channel);
 
+    public ClusterRestores.ClusterRestoresClient Restores => new(_channel);
+
     public Vars.VarsClient Vars => new(_channel);
 
     public Events.EventsClient Events => new(_channel);

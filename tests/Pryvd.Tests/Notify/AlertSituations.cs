@@ -56,6 +56,11 @@ internal static class AlertSituations
         }),
         ["backup_failed"] = world => WithJob(world.State, Backup("f")),
         ["backup_inconsistent"] = world => WithJob(world.State, Backup("t")),
+        ["restore_unfinished"] = world =>
+            world.State with
+            {
+                Cluster = world.State.Cluster! with { Restoration = new Restoration(Make.StartMs, DrillOf: "") },
+            },
         ["backup_node_down"] = With(world =>
         {
             world.Set(BackupSettings.ToKey, "\"n3:/backups\"");

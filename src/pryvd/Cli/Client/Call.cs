@@ -24,6 +24,7 @@ internal sealed class Call : IDisposable
     private readonly GlobalOptions _globals;
     private readonly ParseResult _arguments;
     private readonly Lock _connecting = new();
+    private ContextAddress? _node;
     private Connection? _connection;
     private TimeSpan _connectDuration;
     private volatile bool _wantsReconnect;
@@ -81,6 +82,9 @@ internal sealed class Call : IDisposable
 
     /// <summary>The value of --timeout, ignoring PRYVD_TIMEOUT.</summary>
     public TimeSpan? ExplicitTimeout => Value(_globals.Timeout);
+
+    /// <summary>Whether the command may have changed a setting that the recovery file contains.</summary>
+    public bool AffectsRecoveryFile { get; set; }
 
     public T? Value<T>(Option<T> option) => _arguments.GetValue(option);
 
@@ -154,7 +158,10 @@ internal sealed class Call : IDisposable
     }
 
     /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
-    public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None);
+    public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None) { _node = _node };
+
+    /// <summary>Returns a copy of this call that connects to one machine over ssh, whatever the context is.</summary>
+    public Call On(ContextAddress node) => new(_globals, _arguments, Stop) { _node = node };
 
     /// <summary>
     /// Forces a new connection on the next use of <see cref="Daemon"/>. The node to connect to is chosen again from the saved
@@ -170,6 +177,11 @@ internal sealed class Call : IDisposable
     /// </summary>
     private Connection Connect()
     {
+        if (_node is { } node)
+        {
+            return new ContextConnector(Terminal, context: "", node, Timeout, Stop).ConnectToSaved();
+        }
+
         var socket = Value(_globals.Socket) ?? (Value(_globals.Context) is null ? Text(_globals.Socket, "PRYVD_SOCKET") : null);
         if (socket is not null)
         {

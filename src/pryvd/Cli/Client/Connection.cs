@@ -71,6 +71,8 @@ internal sealed class Connection : IDisposable
 
     public Cluster.ClusterClient Cluster => new(_channel);
 
+    public ClusterRestores.ClusterRestoresClient Restores => new(_channel);
+
     public Tokens.TokensClient Tokens => new(_channel);
 
     public Receivers.ReceiversClient Receivers => new(_channel);

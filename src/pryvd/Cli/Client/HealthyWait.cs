@@ -32,6 +32,9 @@ internal sealed class HealthyWait(Call call)
     /// </summary>
     public IReadOnlySet<string> New { get; init; } = new HashSet<string>();
 
+    /// <summary>What the command has achieved even if the wait fails. Error messages begin with this text.</summary>
+    public string Done { get; init; } = "The change was applied";
+
     private readonly InstanceLines _lines = new(call);
     private readonly BlockedInstances _blocked = new(call);
     private readonly StuckInstances _stuck = new(call.Terminal.Clock);
@@ -236,7 +239,7 @@ internal sealed class HealthyWait(Call call)
         }
     }
 
-    private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : "The change was applied, but ";
+    private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : $"{Done}, but ";
 
     private CliException TimedOut(List<Component> components, List<Instance> missing)
     {

@@ -33,6 +33,9 @@ internal sealed class ContextFile
     /// <exception cref="CliException">The user has no home folder.</exception>
     public string Folder => Path.GetDirectoryName(RequirePath())!;
 
+    /// <summary>Returns the folder of the file without reading the file, or null if the user has no home folder.</summary>
+    public static string? FolderOf(Terminal terminal) => Path.GetDirectoryName(PathOf(terminal));
+
     /// <summary>Reads the file of saved cluster connections. Returns an empty set if it does not exist.</summary>
     public static ContextFile Read(Terminal terminal)
     {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Contexts;
+using Pryvd.Cli.Recovery;
 
 namespace Pryvd.Cli.Parsing;
 
@@ -52,6 +53,13 @@ internal sealed class Verb(string name, string description, params string[] exam
         catch (RunOnNodeException remote)
         {
             return await CommandOnNode.RunAsync(call, parsed, remote.Node);
+        }
+        finally
+        {
+            if (call.AffectsRecoveryFile)
+            {
+                await RecoveryFileUpdate.AfterChangeAsync(call);
+            }
         }
     }
 }

@@ -58,7 +58,7 @@ internal static class BackupSetup
         };
         return new Verb(
             "setup",
-            "Set the location, schedule and retention of backups. Creates the backup key and prints it once",
+            "Set the location, schedule and retention of backups. Creates the backup key, prints it once and adds it to the recovery file",
             "pryvd backup setup /mnt/backups",
             "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
             "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret",
@@ -82,6 +82,7 @@ internal static class BackupSetup
                 throw CliException.Usage(error);
             }
 
+            call.AffectsRecoveryFile = true;
             await BackupLocationOptions.RequireLocalAccessAsync(call, to);
             var shown = BackupSettings.MaskPasswords(to);
             var isSame = shown == BackupSettings.MaskPasswords(current.GetValueOrDefault(BackupSettings.ToKey) ?? "");

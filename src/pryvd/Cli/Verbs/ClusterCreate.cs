@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Recovery;
 using Pryvd.Cli.Setup;
 using Pryvd.Model;
 
@@ -64,8 +65,8 @@ internal static class ClusterCreate
 
         if (keyFile is not null)
         {
-            yield return $"Recovery key: {keyFile}";
-            yield return "  Only this key unlocks the cluster's secrets if all voters are lost. Keep a copy in a safe place.";
+            yield return $"Recovery file: {keyFile}";
+            yield return $"  A lost cluster cannot be restored without it. {RecoveryFileUpdate.KeepCopy}";
         }
 
         yield return "Next: 'pryvd https enable EMAIL', 'pryvd component apply compose.yaml' and 'pryvd backup setup LOCATION'.";

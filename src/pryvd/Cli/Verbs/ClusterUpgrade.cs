@@ -36,6 +36,9 @@ internal static class ClusterUpgrade
         {
             using var setup = new MachineSetup(call, options);
             var (upgraded, snapshot) = await new ClusterUpgrader(call, setup, options, call.Value(ignore) ?? []).RunAsync();
+
+            // The recovery file that 0.5 saved has only the recovery key.
+            call.AffectsRecoveryFile = true;
             call.Output.Print(
                 new JsonObject { ["upgraded"] = JsonText.Array(upgraded, name => name), ["snapshot"] = snapshot },
                 upgraded.Count == 0

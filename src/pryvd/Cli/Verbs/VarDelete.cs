@@ -30,6 +30,7 @@ internal static class VarDelete
                 request.IfVersion = version;
             }
 
+            call.AffectsRecoveryFile = Model.BackupSettings.OpensRepository(request.Key);
             var reply = await call.Write(request, options => call.Daemon.Vars.DeleteVarAsync(request, options));
             call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(request.Key)} is deleted from {request.Scope}.");
             VarSet.PrintNotes(call, reply.Notes);

@@ -39,6 +39,7 @@ internal static class VarRollback
                 request.IfVersion = version;
             }
 
+            call.AffectsRecoveryFile = Model.BackupSettings.OpensRepository(request.Key);
             var reply = await call.Write(request, options => call.Daemon.Vars.RollbackVarAsync(request, options));
             var json = new JsonObject
             {

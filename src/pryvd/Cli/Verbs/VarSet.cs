@@ -116,8 +116,11 @@ internal static class VarSet
         Print(call, request, await Send(call, request));
     }
 
-    public static Task<WriteReply> Send(Call call, SetVarsRequest request) =>
-        call.Write(request, options => call.Daemon.Vars.SetVarsAsync(request, options));
+    public static Task<WriteReply> Send(Call call, SetVarsRequest request)
+    {
+        call.AffectsRecoveryFile |= request.Vars.Any(item => Model.BackupSettings.OpensRepository(item.Key));
+        return call.Write(request, options => call.Daemon.Vars.SetVarsAsync(request, options));
+    }
 
     private static void Print(Call call, SetVarsRequest request, WriteReply reply)
     {

@@ -133,7 +133,7 @@ internal static class AdmitCommand
     /// <summary>
     /// Keeps the group and tags that were assigned to the node in advance. A group in the join request replaces the assigned one.
     /// </summary>
-    private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
+    public static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {
         var before = transaction.State.Commissioned.GetValueOrDefault(record.Name)
             ?? new Commissioned(record.Name, "", TagSet.Empty);

@@ -120,7 +120,14 @@ public sealed partial record BackupSettings
     public static IEnumerable<(string Name, ExtraVar Value)> Environment(VarTable vars) =>
         vars.InScope(VarScope.Cluster)
             .Where(item => item.Name.Key == PasswordKey || item.Name.Key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
-            .Select(item => (item.Name.Key == PasswordKey ? "RESTIC_PASSWORD" : item.Name.Key[EnvironmentPrefix.Length..], item));
+            .Select(item => (VariableOf(item.Name.Key), item));
+
+    /// <summary>Returns the environment variable of restic for the setting with the password or with a credential.</summary>
+    public static string VariableOf(string key) => key == PasswordKey ? "RESTIC_PASSWORD" : key[EnvironmentPrefix.Length..];
+
+    /// <summary>Whether the setting is the repository's location, its password or one of its credentials.</summary>
+    public static bool OpensRepository(string key) =>
+        key is ToKey or PasswordKey || (IsKey(key) && key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal));
 
     /// <summary>Returns an error message, or null if the value is valid.</summary>
     public static string? Validate(string key, string json)

@@ -37,4 +37,7 @@ public sealed record ClusterInfo
 
     /// <summary>The settings of the private network, or null while that network is disabled.</summary>
     public PrivateNetwork? Network { get; init; }
+
+    /// <summary>The cluster's latest restore from backups, or null if it never had one.</summary>
+    public Restoration? Restoration { get; init; }
 }

@@ -57,7 +57,9 @@ internal static class PerNodePlanner
     {
         if (input.State.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {
-            return $"node {input.NameOf(assignment.Node)} was removed from the cluster";
+            return Restoration.AwaitsData(input.State, assignment)
+                ? null
+                : $"node {input.NameOf(assignment.Node)} was removed from the cluster";
         }
 
         if (

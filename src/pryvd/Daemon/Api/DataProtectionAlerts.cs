@@ -31,6 +31,7 @@ internal static class DataProtectionAlerts
     public static IEnumerable<Notice> From(ClusterState state, long nowMs, NodeDowntime downtime) =>
         LostWrites(state, nowMs, downtime)
             .Concat(StartingAfterFailover(state, nowMs, downtime))
+            .Concat(UnfinishedRestore(state))
             .Concat(UnreachableRepository(state))
             .Concat(UntestedRestores(state, nowMs))
             .Concat(MissingStandbys(state, nowMs))
@@ -89,6 +90,16 @@ internal static class DataProtectionAlerts
             var after = downMs > 0 ? $" after {duration}" : "";
             var text = $"{loss.Instance} failed over to {loss.To}{after}. {loss.Writes}; they may still be on {from}.";
             yield return new Notice(AlertCode.WritesLost, $"instance/{loss.Instance}", text) { SinceMs = loss.AtMs };
+        }
+    }
+
+    private static IEnumerable<Notice> UnfinishedRestore(ClusterState state)
+    {
+        if (state.Cluster?.Restoration is { IsFinished: false })
+        {
+            const string text =
+                "The restore of the cluster has not finished. If 'pryvd cluster restore' has ended, run it again.";
+            yield return new Notice(AlertCode.RestoreUnfinished, "cluster/restore", text);
         }
     }
 

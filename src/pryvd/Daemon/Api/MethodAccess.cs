@@ -46,6 +46,7 @@ internal static class MethodAccess
         "Decommission",
         "Delete",
         "Erase",
+        "Finish",
         "Init",
         "Join",
         "Leave",

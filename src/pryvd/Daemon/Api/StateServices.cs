@@ -29,6 +29,7 @@ internal sealed class StateServices
     private readonly UserService _users;
     private readonly BackupService _backups;
     private readonly DataCopyService _copies;
+    private readonly ClusterRestoreService _restores;
     private readonly ReceiverService _receivers;
 
     public StateServices(
@@ -70,6 +71,7 @@ internal sealed class StateServices
         var backups = new ClusterBackups(host, leader);
         _backups = new BackupService(host, leader, writes, backups);
         _copies = new DataCopyService(host, leader, writes, backups);
+        _restores = new ClusterRestoreService(host, reads, writes);
         _receivers = new ReceiverService(host, leader);
     }
 
@@ -88,6 +90,7 @@ internal sealed class StateServices
         _users.Register();
         _backups.Register();
         _copies.Register();
+        _restores.Register();
     }
 
     public IServiceCollection AddTo(IServiceCollection services) =>
@@ -107,6 +110,7 @@ internal sealed class StateServices
             .AddSingleton(_jobs)
             .AddSingleton(_users)
             .AddSingleton(_backups)
+            .AddSingleton(_restores)
             .AddSingleton(_receivers)
             .AddSingleton(_copies);
 
@@ -127,6 +131,7 @@ internal sealed class StateServices
         app.MapGrpcService<UserService>();
         app.MapGrpcService<BackupService>();
         app.MapGrpcService<DataCopyService>();
+        app.MapGrpcService<ClusterRestoreService>();
         app.MapGrpcService<ReceiverService>();
     }
 }

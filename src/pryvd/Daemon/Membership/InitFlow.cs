@@ -71,7 +71,7 @@ internal static class InitFlow
     /// <summary>Path of the file that stores the bootstrap command until it is applied.</summary>
     public static string BootstrapPath(DataFolder folder) => Path.Combine(folder.Path, "bootstrap.bin");
 
-    private static IssuedCertificate Issue(NodeHost host, ClusterAuthority authority, CertifiedName name, DateTimeOffset now)
+    public static IssuedCertificate Issue(NodeHost host, ClusterAuthority authority, CertifiedName name, DateTimeOffset now)
     {
         using var key = host.IdentityFolder.NextKey();
         return authority.Issue(NodeCertificateRequest.Create(key), name, ClusterAuthority.DefaultValidity, now);

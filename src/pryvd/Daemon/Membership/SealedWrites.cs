@@ -15,6 +15,11 @@ internal static class SealedWrites
     public static VarWrite Seal(NodeHost host, VarWrite plain)
     {
         using var clusterKeys = ClusterKeyLoader.Require(host);
+        return Seal(clusterKeys, plain);
+    }
+
+    public static VarWrite Seal(ClusterKeys clusterKeys, VarWrite plain)
+    {
         using var sealing = new ClusterSealer(clusterKeys.SealingKey);
         var write = plain.Clone();
         (write.Json, write.Sealed) = (

@@ -79,8 +79,9 @@ public static class BackupLocations
     public static string? FolderOn(string to, string? self) =>
         NodeOf(to) is { } node && node == self ? to[(node.Length + 1)..] : null;
 
-    /// <summary>Returns the label of a cluster's backups: its name and the start of its id.</summary>
-    public static string NameOf(ClusterInfo cluster) => NameOf(cluster.Name, cluster.Id);
+    /// <summary>Returns the label of a cluster's backups: its name and the start of its id. A drill reads those of the original.</summary>
+    public static string NameOf(ClusterInfo cluster) =>
+        cluster.Restoration is { IsDrill: true } drill ? drill.DrillOf : NameOf(cluster.Name, cluster.Id);
 
     public static string NameOf(string cluster, string id) => $"{cluster}-{id[..Math.Min(8, id.Length)]}";
 }

@@ -368,6 +368,15 @@ public sealed record AlertCode(
         "pryvd backup list"
     );
 
+    public static readonly AlertCode RestoreUnfinished = Register(
+        "restore_unfinished",
+        NoticeKind.Backup,
+        AlertSeverity.Critical,
+        "The restore of the whole cluster is still running, or was interrupted.",
+        "Components stay stopped until the restore has finished.",
+        "pryvd job list"
+    );
+
     public static readonly AlertCode BackupNodeDown = Register(
         "backup_node_down",
         NoticeKind.Backup,

@@ -22,6 +22,7 @@ public static class ClusterRow
             .OptionalText("network_range", cluster.Network?.Range ?? "")
             .OptionalNumber("network_port", cluster.Network?.Port ?? 0)
             .OptionalNumber("network_mtu", cluster.Network?.Mtu ?? 0)
+            .Json("restoration", cluster.Restoration is { } restoration ? RestorationRow.Write(restoration) : "")
             .End();
 
     public static ClusterInfo Read(string key, string json) => RowReader.Read(key, json, row => new ClusterInfo
@@ -38,6 +39,7 @@ public static class ClusterRow
             Network = PrivateNetwork.ParseRange(row.OptionalText("network_range")) is { } first
                 ? new PrivateNetwork(first, row.Int("network_port"), row.Int("network_mtu"))
                 : null,
+            Restoration = row.Has("restoration") ? RestorationRow.Read(row.Object("restoration")) : null,
         });
 
     /// <summary>Formats the private network's settings for the event log.</summary>

@@ -207,7 +207,10 @@ public static class JobRules
     private static JobChange StartNextStep(Job job, StepResult result, StepInput input) =>
         result.Nodes.Count + result.Instances.Count + result.Users.Count == 0
         && Next(job, input with { Waited = TimeSpan.Zero }) is { NeedsOtherLeader: false } more
-            ? more
+            ? more with
+            {
+                Saved = [.. result.Saved, .. more.Saved],
+            }
             : Change(job, result);
 
     private static JobChange? Backward(JobKind kind, int stepIndex, Job job, StepInput input)

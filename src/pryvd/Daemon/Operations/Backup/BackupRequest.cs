@@ -23,11 +23,23 @@ internal static class BackupRequest
         }
     }
 
+    /// <exception cref="Grpc.Core.RpcException">The cluster is a drill, whose repository belongs to another cluster.</exception>
+    public static void RequireWritable(ClusterState state)
+    {
+        if (state.Cluster?.Restoration is { IsDrill: true })
+        {
+            throw Errors.Conflict(
+                "This cluster is a restore drill. It reads the backups of the original, and never changes them."
+            );
+        }
+    }
+
     /// <summary>Returns the names of the instances, users and cluster state to back up.</summary>
     /// <param name="find">Looks up a user by component and key.</param>
     /// <exception cref="Grpc.Core.RpcException">A requested item does not exist or stores no data.</exception>
     public static IReadOnlyList<string> Resolve(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
     {
+        RequireWritable(state);
         var instances =
             request.Subjects.Count + request.Users.Count == 0
                 ? BackupJob.Everything(state)

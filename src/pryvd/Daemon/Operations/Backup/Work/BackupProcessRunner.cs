@@ -101,13 +101,22 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         CancellationToken cancel
     )
     {
+        var restoration = State.Cluster!.Restoration;
+        var isFetch = backupRequest.Action == BackupTaskSpec.Fetch;
+        if (restoration is { IsDrill: true } && !isFetch)
+        {
+            throw new WorkException("this cluster is a restore drill, which only reads the backups");
+        }
+
+        // A drill must not write a lock, and a restore must not wait for the lock of a lost node.
+        var skipsLock = isFetch && restoration is { IsDrill: true } or { IsFinished: false };
         var repository = await OpenAsync(cancel);
         var environment = new Dictionary<string, string>(repository.Environment, StringComparer.Ordinal)
         {
             [BackupTaskSpec.Variable] = (
                 backupRequest with
                 {
-                    Options = repository.Options,
+                    Options = skipsLock ? [.. repository.Options, "--no-lock"] : repository.Options,
                     TimeMs = context.Session.Time.NowMs,
                 }
             ).ToJson(),

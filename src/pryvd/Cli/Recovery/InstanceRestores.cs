@@ -1,0 +1,112 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Recovery;
+
+/// <summary>
+/// Restores the instances that a restored cluster lists as pending, and waits until the components are healthy. A failure of one
+/// component does not hold up the others.
+/// </summary>
+/// <param name="report">Prints a line of progress about an instance.</param>
+internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, string> report)
+{
+    private const string Pending = "pending";
+    private const int MaxParallelJobs = 16;
+
+    /// <summary>The request also waits until the instance is assigned to a new node.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(3);
+
+    private readonly Dictionary<string, string> _errors = new(StringComparer.Ordinal);
+
+    /// <returns>The outcome, and a sentence for each problem.</returns>
+    public async Task<(GetRestoreReply Restore, IReadOnlyList<string> Problems)> RunAsync()
+    {
+        foreach (var instance in (await ReadAsync()).Instances.Where(instance => instance is { State: Pending, Job: > 0 }))
+        {
+            report(instance.Instance, $"waiting for job {instance.Job}");
+            await new JobFollow(call, instance.Job, isQuiet: true).Run();
+        }
+
+        foreach (var batch in (await ReadAsync()).Instances.Where(instance => instance.State == Pending).Chunk(MaxParallelJobs))
+        {
+            await RestoreAsync(batch);
+        }
+
+        await call.Read(options => call.Daemon.Restores.FinishRestoreAsync(new FinishRestoreRequest(), options));
+        var restore = await ReadAsync();
+        List<string> problems = [.. restore.Instances.Select(ProblemOf).OfType<string>()];
+        try
+        {
+            await WaitUntilHealthyAsync(restore);
+        }
+        catch (CliException failure)
+        {
+            problems.Add(failure.Message);
+        }
+
+        return (restore, problems);
+    }
+
+    private async Task RestoreAsync(RestoredInstance[] instances)
+    {
+        var jobs = new List<(string Instance, long Id)>();
+        foreach (var instance in instances)
+        {
+            var request = new RestoreBackupRequest
+            {
+                Instance = instance.Instance,
+                Copy = instance.Backup,
+                MayLeave = mayLeave,
+                Cause = "cluster restore",
+            };
+            try
+            {
+                var reply = await call.Once(options => call.Daemon.Backups.RestoreBackupAsync(request, options), RequestTimeout);
+                jobs.Add((instance.Instance, reply.Versions[0]));
+                report(
+                    instance.Instance,
+                    $"job {reply.Versions[0]} restores the backup of {call.Output.Time(instance.BackupMs)}"
+                );
+            }
+            catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
+            {
+                _errors[instance.Instance] = failure.Status.Detail;
+            }
+        }
+
+        foreach (var (instance, id) in jobs)
+        {
+            var job = await new JobFollow(call, id, isQuiet: true).Run();
+            _errors[instance] = job.Message;
+            report(instance, $"job {id} is {job.State}");
+        }
+    }
+
+    private async Task WaitUntilHealthyAsync(GetRestoreReply restore)
+    {
+        var lost = restore
+            .Instances.Where(instance => instance.State == "no_backup")
+            .Select(instance => instance.Instance.Split('/')[0]);
+        var components = (await Pages.All(call, new ListComponentsRequest())).Components;
+        var started = components.Where(component => !component.Stopped).Select(component => component.Name).Except(lost);
+        await new HealthyWait(call) { Done = "The components were started" }.Run(started.ToDictionary(name => name, _ => 0L));
+    }
+
+    private string? ProblemOf(RestoredInstance instance)
+    {
+        var name = instance.Instance;
+        return instance.State switch
+        {
+            Pending =>
+                $"{name} is not restored, so its component stays stopped: {Sentence.WithPeriod(_errors.GetValueOrDefault(name, ""))}",
+            "no_backup" => $"{name} has no backup. 'pryvd component forget-data {name}' starts it with an empty folder.",
+            "removed" => $"{name} is not restored, because the cluster no longer has this instance. Its backups still exist.",
+            _ => null,
+        };
+    }
+
+    private Task<GetRestoreReply> ReadAsync() =>
+        call.Read(options => call.Daemon.Restores.GetRestoreAsync(new GetRestoreRequest(), options));
+}

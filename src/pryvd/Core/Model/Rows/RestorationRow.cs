@@ -1,0 +1,35 @@
+using System.Collections.Immutable;
+
+namespace Pryvd.Model.Rows;
+
+/// <summary>Serializes the field 'restoration' of the cluster's row.</summary>
+internal static class RestorationRow
+{
+    public static string Write(Restoration restoration) =>
+        new CanonicalJson()
+            .Number("state_ms", restoration.StateMs)
+            .Text("drill_of", restoration.DrillOf)
+            .Objects(
+                "backups",
+                restoration.Backups.Select(backup =>
+                    new CanonicalJson()
+                        .Text("instance", backup.Key.ToString())
+                        .Text("id", backup.Value.Id)
+                        .Number("time_ms", backup.Value.TimeMs)
+                )
+            )
+            .Texts("waiting", restoration.Waiting)
+            .Flag("finished", restoration.IsFinished)
+            .EndText();
+
+    public static Restoration Read(RowReader row) =>
+        new(row.Number("state_ms"), row.Text("drill_of"))
+        {
+            Backups = row.Objects("backups", item =>
+                    KeyValuePair.Create(item.Instance(), (item.Text("id"), item.Number("time_ms")))
+                )
+                .ToImmutableSortedDictionary(),
+            Waiting = row.Texts("waiting"),
+            IsFinished = row.Flag("finished"),
+        };
+}

@@ -1,0 +1,82 @@
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+
+namespace Pryvd.Membership;
+
+/// <summary>The repository from which a lost cluster is restored, and the backups that are used.</summary>
+/// <param name="Settings">The cluster variables that open the repository. The location contains no password.</param>
+internal sealed record RestoreSource(
+    BackupCatalog Catalog,
+    IReadOnlyDictionary<string, string> Settings,
+    StoredBackup State,
+    IReadOnlyList<StoredBackup> Instances
+)
+{
+    /// <summary>A backup that is dated further in the future was made with a wrong clock, and is chosen last.</summary>
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
+
+    /// <param name="self">The name of this node.</param>
+    /// <exception cref="ResticException">The repository cannot be read.</exception>
+    public static async Task<RestoreSource> OpenAsync(
+        RestoreClusterRequest request,
+        string self,
+        DateTimeOffset now,
+        CancellationToken cancel
+    )
+    {
+        var settings = SettingsOf(request, self);
+        var location = settings[BackupSettings.ToKey];
+        var environment = settings
+            .Where(item => item.Key != BackupSettings.ToKey)
+            .ToDictionary(item => BackupSettings.VariableOf(item.Key), item => item.Value, StringComparer.Ordinal);
+
+        // A lost node may have left a lock, and a drill must not write one.
+        var repository = BackupLocations.Open(location, environment, rate: 0, self) with
+        {
+            Options = ["--no-lock", "--no-cache"],
+        };
+        var catalog = new BackupCatalog(repository);
+        var label = BackupLocations.NameOf(request.Cluster, request.ClusterId);
+        var newest = (await catalog.ListAsync(cancel))
+            .Where(backup => backup.Cluster == label && !backup.IsIncomplete)
+            .Where(backup => request.AtMs == 0 || backup.Time.ToUnixTimeMilliseconds() <= request.AtMs)
+            .OrderBy(backup => backup.Time > now + MaxClockSkew)
+            .DistinctBy(backup => backup.Subject)
+            .ToList();
+        var limit = request.AtMs == 0 ? "" : " up to that time";
+        var state = newest.Find(backup => backup.Subject == StoredBackup.ClusterSubject)
+            ?? throw Errors.NotFound($"{location} has no backup of the state of cluster {label}{limit}.");
+        return new RestoreSource(catalog, settings, state, newest.FindAll(backup => InstanceId.TryParse(backup.Subject, out _)));
+    }
+
+    private static Dictionary<string, string> SettingsOf(RestoreClusterRequest request, string self)
+    {
+        var settings = request.Repository.Where(item => BackupSettings.OpensRepository(item.Key)).ToDictionary();
+        if (!settings.TryGetValue(BackupSettings.ToKey, out var location) || !settings.ContainsKey(BackupSettings.PasswordKey))
+        {
+            throw Errors.Invalid($"A restore needs {BackupSettings.ToKey} and {BackupSettings.PasswordKey}.");
+        }
+
+        if (BackupLocations.Validate(location) is { } error)
+        {
+            throw Errors.Invalid(error);
+        }
+
+        if (BackupSettings.NodeOf(location) is { } node && node != self)
+        {
+            throw Errors.Invalid($"The backups are in a folder on {node}, so the restore must begin on that machine.");
+        }
+
+        var masked = BackupSettings.MaskPasswords(location);
+        if (masked != location)
+        {
+            settings[BackupSettings.ToKey] = masked;
+            settings[BackupSettings.EnvironmentPrefix + Repository.LocationVariable] = location;
+        }
+
+        return settings;
+    }
+}

@@ -1,0 +1,89 @@
+using EndToEnd.Components;
+using EndToEnd.Harness;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Tests.Backup;
+using Xunit.Abstractions;
+using Node = EndToEnd.Harness.Node;
+
+namespace EndToEnd;
+
+/// <summary>S6: the API restores a lost cluster on new nodes. tests/machines/test_restore.py covers the command.</summary>
+public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertClusterTest(output)
+{
+    private const string LogsStarts = """command: [sh, -c, 'echo started >>"$PRYVD_DATA/log"; exec sleep infinity']""";
+
+    [ResticFact]
+    public async Task Replicas_and_instances_on_each_node_return_with_their_data_once_no_old_node_answers()
+    {
+        var request = await CreateBackedUpClusterAsync();
+        var (first, second) = (await Nodes.StartAsync("a"), await Nodes.StartAsync("b"));
+        NodeProcesses.KillAllAndWait(Nodes[0]);
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => RestoreStateAsync(first, request));
+        Assert.Contains("Node n2", refusal.Status.Detail, StringComparison.Ordinal);
+        NodeProcesses.KillAllAndWait(Nodes[1]);
+
+        await RestoreStateAsync(first, request);
+        first.Kill();
+        await first.StartAsync();
+        (await second.JoinAsync(first, await TestCluster.TokenAsync(first), TestCluster.JoinTimeout)).Ok();
+        await AlertAsync("restore_unfinished", on: second);
+        var pending = (await second.Restores.GetRestoreAsync(new GetRestoreRequest())).Instances;
+        Assert.Equal(["each/0", "each/1", "store/0"], pending.Select(instance => instance.Instance));
+        foreach (var instance in pending)
+        {
+            (
+                await second.Cli("backup", "restore", instance.Instance, "--from", instance.Backup, "--yes", "--timeout", "90s")
+            ).Ok();
+        }
+
+        await second.Restores.FinishRestoreAsync(new FinishRestoreRequest());
+
+        await EndsAsync("restore_unfinished", on: second);
+        await WaitAsync("all instances run", () => Task.FromResult(CountStarts(first, second) is [1, 2, 2, 2]));
+        Assert.DoesNotContain((await first.StatusAsync()).Needs, alert => alert.Kind == "backup");
+        await Nodes.SameDigestAsync();
+    }
+
+    /// <summary>Counts the starts that each data folder has seen. The follower's folder is new, so it has seen one.</summary>
+    private static List<int> CountStarts(params Node[] nodes) =>
+        [
+            .. nodes
+                .SelectMany(node => Directory.GetFiles(Path.Combine(node.DataDir, "homes"), "log", SearchOption.AllDirectories))
+                .Select(file => File.ReadAllLines(file).Length)
+                .Order(),
+        ];
+
+    private static async Task RestoreStateAsync(Node node, RestoreClusterRequest request)
+    {
+        using var stream = node.Restores.RestoreCluster(request, deadline: DateTime.UtcNow + TimeSpan.FromMinutes(2));
+        Assert.True((await stream.ResponseStream.ReadAllAsync().LastAsync()).Done);
+    }
+
+    private async Task<RestoreClusterRequest> CreateBackedUpClusterAsync()
+    {
+        await Nodes.FormOneAsync();
+        await JoinAsync(await Nodes.StartAsync(), "auto");
+        await StartComponentsAsync(
+            Component("each", $"{LogsStarts}\ncount: each_node"),
+            Component("store", $"{LogsStarts}\nreplicas: 2\nhooks: {{ follow: ['true'], promote: ['true'] }}")
+        );
+        var repository = Nodes[0].PathOf("backups");
+        var key = (await Nodes[0].CliJson("backup", "setup", repository, "--keep", "all"))
+            .Ok()
+            .Json.GetProperty("key")
+            .GetString();
+        (await Nodes[0].Cli("backup", "create", "--detach")).Ok();
+        await WaitAsync("all data is backed up", async () =>
+            !(await Nodes[0].StatusAsync()).Backups.Contains("none yet", StringComparison.Ordinal)
+        );
+        var status = await Nodes[0].StatusAsync();
+        return new RestoreClusterRequest
+        {
+            Cluster = status.Cluster,
+            ClusterId = status.ClusterId,
+            RecoveryKey = await File.ReadAllTextAsync(Path.Combine(Nodes[0].DataDir, "recovery.key")),
+            Repository = { ["pryvd.backup.to"] = repository, ["pryvd.backup.password"] = key },
+        };
+    }
+}
