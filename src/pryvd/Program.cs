@@ -1,6 +1,5 @@
 using Pryvd;
 using Pryvd.Agent.Storage;
-using Pryvd.Backup;
 using Pryvd.Cli;
 using Pryvd.Guard;
 using Pryvd.Membership;
@@ -8,7 +7,7 @@ using Pryvd.Operations.Work;
 
 if (!OperatingSystem.IsLinux())
 {
-    return await CommandLine.Run(args, entryPoints: null, BackupCatalog.Open);
+    return await CommandLine.Run(args, entryPoints: null);
 }
 
 // Bypass the CLI parser for the snapshot subprocess. That process must start quickly, because it runs each time a standby copy is
@@ -32,8 +31,6 @@ return GuardOptions.Read(args) is { } guard
         new DaemonEntryPoints(
             Daemon.Run,
             GuardProcess.Run,
-            new OfflineSnapshots(TimeProvider.System),
-            BackupWorkProcess.RunAsync
-        ),
-        BackupCatalog.Open
+            new OfflineSnapshots(TimeProvider.System)
+        )
     );

@@ -16,10 +16,8 @@ namespace Pryvd.Cli;
 /// Runs the guard process, which supervises the instances, until it is stopped. Returns the exit code.
 /// </param>
 /// <param name="Snapshots">Operations on snapshots while the daemon is stopped.</param>
-/// <param name="BackupWork">Runs a backup task with the given environment and output, and returns the exit code.</param>
 public sealed record DaemonEntryPoints(
     Func<DaemonOptions, Func<ConfigResult>, CancellationToken, Task<int>> Run,
     Func<GuardOptions, int> Guard,
-    IOfflineSnapshots Snapshots,
-    Func<Func<string, string?>, Action<string>, CancellationToken, Task<int>> BackupWork
+    IOfflineSnapshots Snapshots
 );

@@ -58,13 +58,12 @@ internal sealed class CliRun(FakeDaemon? daemon)
             OutIsTerminal = OutIsTerminal,
             Width = Width,
             Clock = Clock,
-            OpenBackups = Pryvd.Backup.BackupCatalog.Open,
             Environment = Environment.GetValueOrDefault,
         };
         return ExitCode = await CommandLine.Run(
             args,
             terminal,
-            IsClient ? null : new DaemonEntryPoints(Probe.Run, _ => 0, Snapshots, (_, _, _) => Task.FromResult(0)),
+            IsClient ? null : new DaemonEntryPoints(Probe.Run, _ => 0, Snapshots),
             stop
         );
     }

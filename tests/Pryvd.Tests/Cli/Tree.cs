@@ -17,7 +17,7 @@ internal static class Tree
         };
         return CommandTree.Create(
             terminal,
-            new DaemonEntryPoints((_, _, _) => Task.FromResult(0), _ => 0, new FakeSnapshots(), (_, _, _) => Task.FromResult(0))
+            new DaemonEntryPoints((_, _, _) => Task.FromResult(0), _ => 0, new FakeSnapshots())
         );
     }
 

@@ -1,6 +1,6 @@
+using Pryvd.Hosting;
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Agent.Drivers;
 using Pryvd.Backup;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
@@ -140,7 +140,7 @@ internal sealed class BackupLocationOptions
             environment,
             rate: 0,
             BackupLocations.NodeOf(location) is null ? null : await NodeNameAsync(call),
-            $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {call.Daemon.Socket}"
+            $"{string.Join(' ', OwnProgram.Command)} stream --socket {call.Daemon.Socket}"
         );
 
     /// <summary>Whether the location is a folder on the nodes that this machine does not mount.</summary>

@@ -2,10 +2,8 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Backup;
-using Pryvd.Guard;
 using Pryvd.Hosting;
 using Pryvd.Membership;
-using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Client;
@@ -29,7 +27,7 @@ internal static class Failure
             OperationCanceledException => Interrupted(),
             RpcException { StatusCode: StatusCode.Cancelled } when wasStopped => Interrupted(),
             RpcException answered => FromStatus(answered),
-            OfflineSnapshotException or StartupException or ResticException or WorkException or GuardException =>
+            OfflineSnapshotException or StartupException or ResticException or ExplainedException =>
                 CliException.Failed(e.Message),
             IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
             IOException or UnauthorizedAccessException => CliException.Failed(e.Message),

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
-using Pryvd.Guard.Output;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Client;
@@ -17,7 +16,7 @@ internal static class LastOutput
     private const int MaxLines = 20;
     private const int MaxLineLength = 500;
     private static readonly ByteString _noOutputNotice = ByteString.CopyFromUtf8(
-        $"{InstanceLog.StartsAgain}, and has written nothing since"
+        $"{LogNotices.StartsAgain}, and has written nothing since"
     );
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
@@ -155,7 +154,7 @@ internal static class LastOutput
 
     /// <summary>Returns whether a log line is the notice that pryvd inserts when a process starts again.</summary>
     public static bool IsStart(LogLine line) =>
-        line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == InstanceLog.StartsAgain;
+        line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == LogNotices.StartsAgain;
 
     private static string Text(LogLine line)
     {

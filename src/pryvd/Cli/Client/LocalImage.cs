@@ -25,7 +25,7 @@ internal sealed record LocalImage(string Name, string Id, string Architecture, s
             name,
             $"sha256:{digits}",
             image.GetProperty("Architecture").GetString() ?? "",
-            ImageInfo.StopSignalOf(image.GetProperty("Config")),
+            ImageArchive.StopSignalOf(image.GetProperty("Config")),
             isFromRegistry
         );
     }

@@ -7,7 +7,6 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
-using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -172,11 +171,11 @@ internal static class BackupSetup
     {
         if (
             BackupLocations.NodeOf(to) is { } node
-            && StoreStream.Server is null
+            && SftpServer.Path is null
             && (await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options))).Nodes.Count > 1
         )
         {
-            throw CliException.Failed(StoreStream.MissingServerMessage(node));
+            throw CliException.Failed(SftpServer.MissingMessage(node));
         }
     }
 

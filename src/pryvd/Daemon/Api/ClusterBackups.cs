@@ -77,7 +77,7 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         }
 
         // Restic keeps its cache in the home folder, which systemd does not name to a service.
-        var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal)
+        var environment = new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
         {
             ["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile),
         };
@@ -93,7 +93,7 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
 
         // Restic gives up before the caller does, so that the reply can name the reason.
         var remaining = Deadline.FromCall(context.Deadline, TimeSpan.Zero, 2 * Restic.OpenTimeout).Remaining;
-        var stream = $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {Path.GetFullPath(host.Options.Socket)}";
+        var stream = $"{string.Join(' ', OwnProgram.Command)} stream --socket {Path.GetFullPath(host.Options.Socket)}";
         return new BackupCatalog(BackupLocations.Open(location, environment, rate: 0, session.NodeName, stream))
         {
             OpenTimeout = new[] { remaining * 0.8, Restic.OpenTimeout }.Min(),

@@ -1,3 +1,4 @@
+using Pryvd.Model;
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -16,8 +17,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
 {
     public const string OwnStream = "pryvd";
 
-    /// <summary>The text of the log line that separates the output before and after a restart of the instance.</summary>
-    public const string StartsAgain = "starts again";
+
 
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 
@@ -66,7 +66,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     {
         if (IsOpen() && (_size > 0 || LogFolder.Older(folder).Count > 0))
         {
-            Add(OwnStream, Encoding.ASCII.GetBytes(StartsAgain), now);
+            Add(OwnStream, Encoding.ASCII.GetBytes(LogNotices.StartsAgain), now);
             Flush(now);
         }
     }

@@ -1,5 +1,3 @@
-using Pryvd.Specs.Compose;
-
 namespace Pryvd.Specs.Units;
 
 /// <summary>Converts a systemd timer to a component schedule.</summary>

@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using System.Runtime.CompilerServices;
 using Pryv.Internal.V1;
 using Pryvd.Guard;
@@ -36,7 +37,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     private readonly DirectContainerCommands _directCommands = new();
 
     public GuardDriver(string dataDir)
-        : this(dataDir, GuardLauncher.OwnCommand) { }
+        : this(dataDir, OwnProgram.Command) { }
 
     /// <param name="pryvdCommand">The command line that runs pryvd.</param>
     internal GuardDriver(string dataDir, IReadOnlyList<string> pryvdCommand)

@@ -15,7 +15,6 @@ namespace Pryvd.Agent.Drivers;
 internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string dataDir)
 {
     private const int StartTimeoutMs = 15_000;
-    private const string RuntimeVariable = "DOTNET_ROOT";
     private static readonly string[] _setsid = ["/usr/bin/setsid", "/bin/setsid"];
 
     // .NET runtime settings that reduce the memory use of the guard process: one small heap and no background GC thread. The
@@ -26,24 +25,6 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         "DOTNET_GCHeapHardLimit=8000000",
         "DOTNET_GCgen0size=80000",
     ];
-
-    /// <summary>
-    /// The folder at which pryvd's systemd units bind-mount the pryvd executable. A running unit keeps its original file, so the
-    /// guard process may still see the old executable after an upgrade.
-    /// </summary>
-    private const string MountedFolder = "/run/pryvd/program/";
-
-    /// <summary>The command line with which other processes can run this executable.</summary>
-    public static IReadOnlyList<string> OwnCommand =>
-        Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) != "dotnet"
-            ? [path.StartsWith(MountedFolder, StringComparison.Ordinal) ? $"/usr/bin/{path[MountedFolder.Length..]}" : path]
-            : ["dotnet", Path.Combine(AppContext.BaseDirectory, "pryvd.dll")];
-
-    /// <summary>The environment that pryvd needs if the .NET runtime is not installed system-wide.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> OwnEnvironment =>
-        Environment.GetEnvironmentVariable(RuntimeVariable) is { Length: > 0 } runtime
-            ? [KeyValuePair.Create(RuntimeVariable, runtime)]
-            : [];
 
     /// <summary>Starts the guard process and waits until it is ready.</summary>
     /// <exception cref="DriverException">The guard process did not start.</exception>

@@ -44,7 +44,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             Sha256 = sha256,
             Size = size,
             ImageId = id,
-            StopSignal = ImageInfo.StopSignalOf(image.GetProperty("Config")),
+            StopSignal = ImageArchive.StopSignalOf(image.GetProperty("Config")),
             PresentId = PresentId(name, id),
             Kept = pullError,
         };

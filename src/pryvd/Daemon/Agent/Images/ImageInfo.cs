@@ -44,19 +44,6 @@ internal sealed partial record ImageInfo(
     /// </summary>
     public UserAccount? Account => User == 0 ? null : new UserAccount($"{User}", User, Group);
 
-    /// <summary>
-    /// Returns the stop signal from an image's configuration, such as SIGINT. Empty if the image specifies no signal or an
-    /// unsupported signal.
-    /// </summary>
-    public static string StopSignalOf(JsonElement config) =>
-        config.ValueKind == JsonValueKind.Object
-        && config.TryGetProperty("StopSignal", out var signal)
-        && signal.GetString() is { } signalName
-        && PosixSignals.NameOf(PosixSignals.NumberOf(signalName)) is var name
-        && SpecRules.IsStopSignal(name)
-            ? name
-            : "";
-
     public void Write(string version) =>
         File.WriteAllBytes(
             Path.Combine(version, FileName),

@@ -1,3 +1,4 @@
+using Pryvd.Model;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
@@ -207,7 +208,7 @@ internal sealed class JournalReader(string unit)
                         {
                             TimeMs = line.TimeMs,
                             Stream = InstanceLog.OwnStream,
-                            Text = ByteString.CopyFromUtf8(InstanceLog.StartsAgain),
+                            Text = ByteString.CopyFromUtf8(LogNotices.StartsAgain),
                         }
                     );
                 }

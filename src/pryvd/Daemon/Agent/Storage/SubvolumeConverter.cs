@@ -220,8 +220,8 @@ internal sealed class SubvolumeConverter(AgentContext context)
 
     private async Task<bool> IsUnusedAsync(InstanceId instance, string home, CancellationToken cancel)
     {
-        string[] command = [.. GuardLauncher.OwnCommand, FolderUsers.Verb, home];
-        var environment = GuardLauncher.OwnEnvironment.ToDictionary();
+        string[] command = [.. OwnProgram.Command, FolderUsers.Verb, home];
+        var environment = OwnProgram.Variables.ToDictionary();
         var end = await RunAsync(new BoundedCommand(command, environment, "/") { Timeout = CopyTimeout }, cancel);
         if (end.ExitCode != 0)
         {

@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
@@ -121,7 +122,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
                 }
             ).ToJson(),
         };
-        return ([.. GuardLauncher.OwnCommand, BackupTaskSpec.Verb], environment);
+        return ([.. OwnProgram.Command, BackupTaskSpec.Verb], environment);
     }
 
     /// <summary>Returns the backup repository with its decrypted credentials.</summary>
@@ -135,7 +136,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
             throw new WorkException("no backup repository is configured; set one with 'pryvd backup setup'");
         }
 
-        var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal);
+        var environment = new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal);
         foreach (var (name, item) in BackupSettings.Environment(vars))
         {
             environment[name] = ExtraVar.Unquote(item.IsSecret ? await context.Secrets.OpenAsync(item, cancel) : item.Json);
@@ -146,7 +147,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
             environment,
             settings.Rate,
             context.Self.Name,
-            $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {context.Self.Socket}"
+            $"{string.Join(' ', OwnProgram.Command)} stream --socket {context.Self.Socket}"
         );
     }
 }

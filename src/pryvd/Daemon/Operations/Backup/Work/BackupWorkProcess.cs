@@ -6,7 +6,7 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>The entry point of the helper process that carries out one backup task, with the component's hooks.</summary>
 [SupportedOSPlatform("linux")]
-public static class BackupWorkProcess
+internal static class BackupWorkProcess
 {
     public static async Task<int> RunAsync(Func<string, string?> environment, Action<string> report, CancellationToken cancel)
     {

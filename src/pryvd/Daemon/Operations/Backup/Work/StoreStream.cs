@@ -27,25 +27,13 @@ internal static class StoreStream
         exec chroot /mnt "$2" -d {BackupLocations.InsideStore}
         """;
 
-    private static readonly string[] Servers =
-    [
-        "/usr/lib/openssh/sftp-server",
-        "/usr/libexec/openssh/sftp-server",
-        "/usr/lib/ssh/sftp-server",
-        "/usr/libexec/ssh/sftp-server",
-    ];
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromDays(20);
-
-    /// <summary>Path of sftp-server, or null if it is not installed.</summary>
-    public static string? Server => Array.Find(Servers, File.Exists);
 
     public static readonly StreamKind Kind = new(BackupLocations.StoreStream, (request, _) => Task.FromResult(Compose(request)))
     {
         IsForJobs = false,
     };
 
-    public static string MissingServerMessage(string node) =>
-        $"sftp-server, which serves the backups to other nodes, is missing on node {node}; install its package there (apt install openssh-sftp-server).";
 
     private static BoundedCommand Compose(StreamRequest request)
     {
@@ -55,7 +43,7 @@ internal static class StoreStream
             throw Errors.Conflict($"Node {self} does not store the cluster's backups.");
         }
 
-        var server = Server ?? throw Errors.Conflict(MissingServerMessage(self));
+        var server = SftpServer.Path ?? throw Errors.Conflict(SftpServer.MissingMessage(self));
         return new BoundedCommand(
             ["/usr/bin/unshare", "--mount", "/bin/sh", "-ec", Jail, "sh", folder, server],
             new Dictionary<string, string> { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" },

@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using System.Globalization;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
@@ -52,7 +53,7 @@ internal sealed class CloneWork(AgentContext context)
         var pauseLimit = StandbySchedule.MaxHold(state, isRunning: true);
         var pauseMs = ((int)pauseLimit.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
         await RunAsync(
-            [.. GuardLauncher.OwnCommand, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs],
+            [.. OwnProgram.Command, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs],
             cancel
         );
         return CopyCatalog
@@ -99,7 +100,7 @@ internal sealed class CloneWork(AgentContext context)
 
     private async Task RunAsync(string[] command, CancellationToken cancel)
     {
-        var outcome = await new BoundedCommand(command, GuardLauncher.OwnEnvironment.ToDictionary(), "/")
+        var outcome = await new BoundedCommand(command, OwnProgram.Variables.ToDictionary(), "/")
         {
             Driver = context.Driver,
             Timeout = CommandTimeout,

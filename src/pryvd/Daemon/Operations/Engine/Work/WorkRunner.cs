@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -165,7 +166,7 @@ internal sealed class WorkRunner(
 }
 
 /// <summary>Thrown when this node cannot perform a job's task in its current state. The message gives the reason.</summary>
-internal class WorkException(string message) : Exception(message)
+internal class WorkException(string message) : ExplainedException(message)
 {
     /// <summary>True if it is unknown whether the job task was carried out.</summary>
     public bool IsLost { get; init; }

@@ -106,7 +106,7 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         var plain = CommandOf(command);
         return plain with
         {
-            Environment = plain.Environment.Concat(GuardLauncher.OwnEnvironment).ToDictionary(StringComparer.Ordinal),
+            Environment = plain.Environment.Concat(OwnProgram.Variables).ToDictionary(StringComparer.Ordinal),
         };
     }
 

@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
@@ -36,7 +37,7 @@ internal static class HomeStream
 
     /// <summary>The stream that sends file digests, which the target node uses to verify the copied files.</summary>
     public static readonly StreamKind Digests = new(ContentCheck.Stream, (request, cancel) =>
-        WhenStoppedAsync(request, home => home.Digests(GuardLauncher.OwnCommand), cancel)
+        WhenStoppedAsync(request, home => home.Digests(OwnProgram.Command), cancel)
     );
 
     /// <summary>The stream that reports the disk usage of the instance's data folder.</summary>

@@ -34,7 +34,7 @@ internal sealed class CopyFetch(AgentContext parts)
             new(prefix + HomeCopy.Size, (request, cancel) => Task.Run(() => offer(request).Size(), cancel)),
             new(prefix + HomeCopy.Files, (request, cancel) => Task.Run(() => offer(request).Files(), cancel)),
             new(prefix + ContentCheck.Stream, (request, cancel) =>
-                Task.Run(() => offer(request).Digests(GuardLauncher.OwnCommand), cancel)
+                Task.Run(() => offer(request).Digests(OwnProgram.Command), cancel)
             ),
         ];
 

@@ -37,7 +37,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
 
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
 
-    public static SnapshotProcess Own => new(GuardLauncher.OwnCommand);
+    public static SnapshotProcess Own => new(OwnProgram.Command);
 
     /// <summary>Returns the command that sends a snapshot of an instance's data folder.</summary>
     /// <param name="pauseLimit">Maximum time for which the instance may be paused while it runs.</param>
@@ -146,7 +146,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
 
     private BoundedCommand Command(params string[] arguments)
     {
-        var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal)
+        var environment = new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
         {
             ["PATH"] = Rsync.SearchPath,
             ["LC_ALL"] = "C",

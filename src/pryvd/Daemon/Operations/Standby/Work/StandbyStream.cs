@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Data;
@@ -31,13 +32,13 @@ internal static class StandbyStream
         new(Snapshot, (request, cancel) => Task.Run(() => SendSnapshot(request), cancel)) { IsForJobs = false },
         Create(Prefix + HomeCopy.Module, (request, home) => home.Data(Rsync.Find(request.Context.Self.Name), isLive: true)),
         Create(Prefix + HomeCopy.Size, (_, home) => home.Size()),
-        Create(Prefix + ContentCheck.Stream, (_, home) => home.Digests(GuardLauncher.OwnCommand)),
+        Create(Prefix + ContentCheck.Stream, (_, home) => home.Digests(OwnProgram.Command)),
         Create(HomeSourceCommands.Entries, (request, home) =>
         {
             RecordUse(request);
             return home.AllEntries(isPaused: false);
         }),
-        Create(HotFiles.Name, (_, home) => home.Blocks(GuardLauncher.OwnCommand)),
+        Create(HotFiles.Name, (_, home) => home.Blocks(OwnProgram.Command)),
         new(HomeSourceCommands.PausedEntries, PauseAsync) { IsForJobs = false },
         LastRounds.Request,
     ];

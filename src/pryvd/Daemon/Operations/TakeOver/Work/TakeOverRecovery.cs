@@ -1,3 +1,4 @@
+using Pryvd.Hosting;
 using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Drivers;
@@ -46,7 +47,7 @@ internal sealed class TakeOverRecovery(AgentContext context)
                 ["HOME"] = "/root",
                 ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
             };
-            string[] command = [.. GuardLauncher.OwnCommand, Verb, "--socket", context.Self.Socket];
+            string[] command = [.. OwnProgram.Command, Verb, "--socket", context.Self.Socket];
             _ = await new BoundedCommand(command, environment, "/")
             {
                 Driver = context.Driver,

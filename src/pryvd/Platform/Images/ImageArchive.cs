@@ -1,3 +1,5 @@
+using Pryvd.Model.Components;
+using Pryvd.Guard.Native;
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text.Json;
@@ -47,7 +49,7 @@ internal static class ImageArchive
             {
                 using var document = JsonDocument.Parse(content);
                 return document.RootElement.TryGetProperty("config", out var imageConfig)
-                    ? ImageInfo.StopSignalOf(imageConfig)
+                    ? StopSignalOf(imageConfig)
                     : "";
             });
         }
@@ -56,6 +58,19 @@ internal static class ImageArchive
             throw InvalidImage(path, $"the image's configuration cannot be read: {damage.Message}");
         }
     }
+
+    /// <summary>
+    /// Returns the stop signal from an image's configuration, such as SIGINT. Empty if the image specifies no signal or an
+    /// unsupported signal.
+    /// </summary>
+    public static string StopSignalOf(JsonElement config) =>
+        config.ValueKind == JsonValueKind.Object
+        && config.TryGetProperty("StopSignal", out var signal)
+        && signal.GetString() is { } signalName
+        && PosixSignals.NameOf(PosixSignals.NumberOf(signalName)) is var name
+        && SpecRules.IsStopSignal(name)
+            ? name
+            : "";
 
     /// <summary>
     /// Returns the names of the layers in the archive, base layer first. If an image contains the same layer twice, Docker stores

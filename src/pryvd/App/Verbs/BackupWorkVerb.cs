@@ -1,3 +1,4 @@
+using Pryvd.Operations.Work;
 using System.Runtime.Versioning;
 using Pryvd.Backup;
 using Pryvd.Cli.Parsing;
@@ -19,7 +20,7 @@ internal static class BackupWorkVerb
             Hidden = true,
         };
         return verb.WithAction(globals, call =>
-            call.EntryPoints!.BackupWork(call.Terminal.Environment, call.Terminal.Out.WriteLine, call.Stop)
+            BackupWorkProcess.RunAsync(call.Terminal.Environment, call.Terminal.Out.WriteLine, call.Stop)
         );
     }
 }

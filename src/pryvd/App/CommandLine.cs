@@ -17,12 +17,12 @@ public static class CommandLine
     /// <summary>
     /// Runs a command in this process. The first SIGINT or SIGTERM cancels the command; the second terminates the process.
     /// </summary>
-    public static async Task<int> Run(string[] args, DaemonEntryPoints? entryPoints, OpenBackupCatalog openBackups)
+    public static async Task<int> Run(string[] args, DaemonEntryPoints? entryPoints)
     {
         using var stop = new CancellationTokenSource();
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, stop));
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, stop));
-        return await Run(args, Terminal.ForCurrentProcess() with { OpenBackups = openBackups }, entryPoints, stop.Token);
+        return await Run(args, Terminal.ForCurrentProcess(), entryPoints, stop.Token);
     }
 
     /// <summary>Runs a command with the given streams.</summary>
@@ -40,7 +40,7 @@ public static class CommandLine
         try
         {
             var line = Synonyms.Translate(args);
-            var parsed = CommandTree.Create(terminal, entryPoints, line.FirstOrDefault()).Parse(line, _parser);
+            var parsed = CommandTree.Create(terminal with { OpenBackups = BackupCatalog.Open }, entryPoints, line.FirstOrDefault()).Parse(line, _parser);
             if (UsageError.In(parsed, line) is { } error)
             {
                 return Report.Failure(terminal, error);
