@@ -222,6 +222,7 @@ internal static class RestoreCommands
             Wanted = false,
             HomeMade = true,
             Standby = null,
+            LongLease = default,
             Previous = null,
             Rollback = RollbackData.None,
             History = DataHistory.None,

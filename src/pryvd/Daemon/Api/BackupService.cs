@@ -140,6 +140,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         }
 
         var session = host.RequireSession();
+        BackupRequest.RequireWritable(session.Store.Read().State);
         await Reads.ConfirmPromptlyAsync(session, context);
         var stored = await backups.ListAsync(context);
         var deleted = request.Ids.Select(id => FindBackup(stored, id)).Distinct().ToList();

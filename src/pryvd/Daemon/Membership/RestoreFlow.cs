@@ -29,7 +29,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
     public async Task RunAsync(Action<string> report, CancellationToken cancel)
     {
         using var recovery = RecoveryKey.Read(request.RecoveryKey);
-        var source = await RestoreSource.OpenAsync(request, host.Options.Name, host.Clock.GetUtcNow(), cancel);
+        var source = await LostClusterBackups.OpenAsync(request, host.Options.Name, host.Clock.GetUtcNow(), cancel);
         try
         {
             report(
@@ -46,7 +46,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
         await host.StartSessionAsync();
     }
 
-    private async Task InstallAsync(RestoreSource source, RecoveryKey recovery, CancellationToken cancel)
+    private async Task InstallAsync(LostClusterBackups source, RecoveryKey recovery, CancellationToken cancel)
     {
         using var scratch = new ScratchFolder(host.Folder.Path);
         BootstrapCluster identity;
@@ -114,7 +114,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
         };
     }
 
-    private BeginRestore CreateCommand(BootstrapCluster identity, RestoreSource source, ClusterKeys keys)
+    private BeginRestore CreateCommand(BootstrapCluster identity, LostClusterBackups source, ClusterKeys keys)
     {
         var command = new BeginRestore
         {

@@ -2,25 +2,23 @@ using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Rpc;
 
 namespace Pryvd.Membership;
 
 /// <summary>The repository from which a lost cluster is restored, and the backups that are used.</summary>
 /// <param name="Settings">The cluster variables that open the repository. The location contains no password.</param>
-internal sealed record RestoreSource(
+internal sealed record LostClusterBackups(
     BackupCatalog Catalog,
     IReadOnlyDictionary<string, string> Settings,
     StoredBackup State,
     IReadOnlyList<StoredBackup> Instances
 )
 {
-    /// <summary>A backup that is dated further in the future was made with a wrong clock, and is chosen last.</summary>
-    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
-
     /// <param name="self">The name of this node.</param>
     /// <exception cref="ResticException">The repository cannot be read.</exception>
-    public static async Task<RestoreSource> OpenAsync(
+    public static async Task<LostClusterBackups> OpenAsync(
         RestoreClusterRequest request,
         string self,
         DateTimeOffset now,
@@ -40,16 +38,26 @@ internal sealed record RestoreSource(
         };
         var catalog = new BackupCatalog(repository);
         var label = BackupLocations.NameOf(request.Cluster, request.ClusterId);
+        var query = new RestoreQuery(now.ToUnixTimeMilliseconds(), request.AtMs == 0 ? null : request.AtMs);
         var newest = (await catalog.ListAsync(cancel))
-            .Where(backup => backup.Cluster == label && !backup.IsIncomplete)
-            .Where(backup => request.AtMs == 0 || backup.Time.ToUnixTimeMilliseconds() <= request.AtMs)
-            .OrderBy(backup => backup.Time > now + MaxClockSkew)
-            .DistinctBy(backup => backup.Subject)
+            .Where(backup => backup.Cluster == label)
+            .GroupBy(backup => backup.Subject)
+            .Select(series => Choose([.. series], query))
+            .OfType<StoredBackup>()
             .ToList();
         var limit = request.AtMs == 0 ? "" : " up to that time";
         var state = newest.Find(backup => backup.Subject == StoredBackup.ClusterSubject)
             ?? throw Errors.NotFound($"{location} has no backup of the state of cluster {label}{limit}.");
-        return new RestoreSource(catalog, settings, state, newest.FindAll(backup => InstanceId.TryParse(backup.Subject, out _)));
+        return new LostClusterBackups(catalog, settings, state, newest.FindAll(backup => InstanceId.TryParse(backup.Subject, out _)));
+    }
+
+    private static StoredBackup? Choose(List<StoredBackup> series, RestoreQuery query)
+    {
+        var choice = CopyPolicy.ChooseForRestore(
+            series.ConvertAll(backup => RestoreCandidate.From(backup, backup.Cluster)),
+            query
+        );
+        return series.Find(backup => backup.Id == choice.Copy?.Id);
     }
 
     private static Dictionary<string, string> SettingsOf(RestoreClusterRequest request, string self)
