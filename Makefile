@@ -13,7 +13,7 @@ TOOLCHAIN = $(if $(filter $(HOST_RUNTIME),$(RUNTIME)),,$(if $(filter %-arm64,$(R
 # The analyzers double the build time, so outside CI they run only in 'make build'.
 WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 
-.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-restore reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -98,14 +98,15 @@ packages-test: packages
 
 # The main test: the README's installation runs a shop through its bad days, on booted machines. Requires root.
 # make e2e ONLY=story STEPS="deploy reboots"
-e2e-story:
+# make e2e ONLY=restore tests more cases of 'cluster restore' on the same machines.
+e2e-story e2e-restore:
 ifndef MADE
 	sh tests/machines/install.sh
 	rm -rf $(MACHINES)/new
 	$(MAKE) --no-print-directory deb OUT=$(MACHINES)/new
 endif
 	bash tests/machines/story/prepare.sh $(MACHINES)
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_story
+	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
 
 # Tests on booted machines with systemd as PID 1: installation, adding nodes, upgrade, power loss, purge, and the commands in the
 # manual. Requires root and installs its dependencies.
@@ -181,7 +182,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies story,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies story restore,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -53,5 +53,6 @@ run_groups() {
 }
 sed '/ alone$/d' <<<"$groups" | run_groups "${TEST_JOBS:-2}" || failed=1
 sed '/ alone$/!d' <<<"$groups" | run_groups 1 || failed=1
-make --no-print-directory -k packages-test e2e-machines $story MADE=1 ONLY="${TEST_MACHINES:-}" NUMBERS="$results" || failed=1
+make --no-print-directory -k packages-test e2e-machines MADE=1 ONLY="${TEST_MACHINES:-}" NUMBERS="$results" || failed=1
+[ -z "$story" ] || make --no-print-directory "$story" MADE=1 NUMBERS="$results" || failed=1
 exit $failed

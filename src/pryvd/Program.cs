@@ -26,11 +26,4 @@ if (args is [FolderUsers.Verb, var folder])
 // Bypass the CLI parser for the guard process, which supervises the instances. Loading no other code keeps that process small.
 return GuardOptions.Read(args) is { } guard
     ? GuardProcess.Run(guard)
-    : await CommandLine.Run(
-        args,
-        new DaemonEntryPoints(
-            Daemon.Run,
-            GuardProcess.Run,
-            new OfflineSnapshots(TimeProvider.System)
-        )
-    );
+    : await CommandLine.Run(args, new DaemonEntryPoints(Daemon.Run, GuardProcess.Run, new OfflineSnapshots(TimeProvider.System)));

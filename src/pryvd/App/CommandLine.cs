@@ -40,7 +40,9 @@ public static class CommandLine
         try
         {
             var line = Synonyms.Translate(args);
-            var parsed = CommandTree.Create(terminal with { OpenBackups = BackupCatalog.Open }, entryPoints, line.FirstOrDefault()).Parse(line, _parser);
+            var parsed = CommandTree
+                .Create(terminal with { OpenBackups = BackupCatalog.Open }, entryPoints, line.FirstOrDefault())
+                .Parse(line, _parser);
             if (UsageError.In(parsed, line) is { } error)
             {
                 return Report.Failure(terminal, error);

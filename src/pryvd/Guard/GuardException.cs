@@ -1,4 +1,5 @@
 using Pryvd.Hosting;
+
 namespace Pryvd.Guard;
 
 /// <summary>

@@ -15,10 +15,7 @@ internal static class Tree
             Error = TextWriter.Null,
             In = Stream.Null,
         };
-        return CommandTree.Create(
-            terminal,
-            new DaemonEntryPoints((_, _, _) => Task.FromResult(0), _ => 0, new FakeSnapshots())
-        );
+        return CommandTree.Create(terminal, new DaemonEntryPoints((_, _, _) => Task.FromResult(0), _ => 0, new FakeSnapshots()));
     }
 
     public static IEnumerable<Verb> Verbs() => Below(Root()).Select(pair => pair.Verb);

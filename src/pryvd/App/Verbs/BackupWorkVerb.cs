@@ -1,7 +1,7 @@
-using Pryvd.Operations.Work;
 using System.Runtime.Versioning;
 using Pryvd.Backup;
 using Pryvd.Cli.Parsing;
+using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
 

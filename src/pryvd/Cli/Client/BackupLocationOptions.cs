@@ -1,9 +1,9 @@
-using Pryvd.Hosting;
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Client;

@@ -27,8 +27,9 @@ internal static class Failure
             OperationCanceledException => Interrupted(),
             RpcException { StatusCode: StatusCode.Cancelled } when wasStopped => Interrupted(),
             RpcException answered => FromStatus(answered),
-            OfflineSnapshotException or StartupException or ResticException or ExplainedException =>
-                CliException.Failed(e.Message),
+            OfflineSnapshotException or StartupException or ResticException or ExplainedException => CliException.Failed(
+                e.Message
+            ),
             IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
             IOException or UnauthorizedAccessException => CliException.Failed(e.Message),
             _ => CliException

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using Grpc.Core;
-using Pryvd.Agent.Drivers;
 using Pryvd.Backup;
 using Pryvd.Hosting;
 using Pryvd.Membership;

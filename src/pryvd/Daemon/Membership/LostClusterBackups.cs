@@ -48,7 +48,12 @@ internal sealed record LostClusterBackups(
         var limit = request.AtMs == 0 ? "" : " up to that time";
         var state = newest.Find(backup => backup.Subject == StoredBackup.ClusterSubject)
             ?? throw Errors.NotFound($"{location} has no backup of the state of cluster {label}{limit}.");
-        return new LostClusterBackups(catalog, settings, state, newest.FindAll(backup => InstanceId.TryParse(backup.Subject, out _)));
+        return new LostClusterBackups(
+            catalog,
+            settings,
+            state,
+            newest.FindAll(backup => InstanceId.TryParse(backup.Subject, out _))
+        );
     }
 
     private static StoredBackup? Choose(List<StoredBackup> series, RestoreQuery query)

@@ -1,10 +1,10 @@
-using Pryvd.Model;
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
+using Pryvd.Model;
 
 namespace Pryvd.Guard.Output;
 
@@ -16,8 +16,6 @@ namespace Pryvd.Guard.Output;
 internal sealed class InstanceLog(string folder, long fileBytes, int files) : IDisposable
 {
     public const string OwnStream = "pryvd";
-
-
 
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 

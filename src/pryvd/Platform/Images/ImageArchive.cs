@@ -1,8 +1,8 @@
-using Pryvd.Model.Components;
-using Pryvd.Guard.Native;
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text.Json;
+using Pryvd.Guard.Native;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 
@@ -48,9 +48,7 @@ internal static class ImageArchive
             return Entry(path, config ?? "", content =>
             {
                 using var document = JsonDocument.Parse(content);
-                return document.RootElement.TryGetProperty("config", out var imageConfig)
-                    ? StopSignalOf(imageConfig)
-                    : "";
+                return document.RootElement.TryGetProperty("config", out var imageConfig) ? StopSignalOf(imageConfig) : "";
             });
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException)

@@ -56,7 +56,9 @@ internal sealed record SavedImage(string Path, byte[] Config, IReadOnlyDictionar
     }
 
     private static bool IsDigest(string text) =>
-        text.StartsWith(DigestPrefix, StringComparison.Ordinal) && DigitsOf(text).Length == 2 * SHA256.HashSizeInBytes && DigitsOf(text).All(char.IsAsciiHexDigitLower);
+        text.StartsWith(DigestPrefix, StringComparison.Ordinal)
+        && DigitsOf(text).Length == 2 * SHA256.HashSizeInBytes
+        && DigitsOf(text).All(char.IsAsciiHexDigitLower);
 
     private static Dictionary<string, FileRange> EntriesOf(string path)
     {

@@ -1,9 +1,9 @@
-using Pryvd.Hosting;
 using System.Runtime.CompilerServices;
 using Pryv.Internal.V1;
 using Pryvd.Guard;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Protocol;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;

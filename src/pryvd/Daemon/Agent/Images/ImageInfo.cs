@@ -1,8 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Pryvd.Agent.Data;
-using Pryvd.Guard.Native;
-using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 

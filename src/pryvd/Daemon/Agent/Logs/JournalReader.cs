@@ -1,4 +1,3 @@
-using Pryvd.Model;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
@@ -9,6 +8,7 @@ using Google.Protobuf;
 using Pryv.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard.Output;
+using Pryvd.Model;
 
 namespace Pryvd.Agent.Logs;
 

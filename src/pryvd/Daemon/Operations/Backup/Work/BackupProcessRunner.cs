@@ -1,8 +1,7 @@
-using Pryvd.Hosting;
-using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
 using Pryvd.Commands;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;

@@ -34,7 +34,6 @@ internal static class StoreStream
         IsForJobs = false,
     };
 
-
     private static BoundedCommand Compose(StreamRequest request)
     {
         var self = request.Context.Self.Name;

@@ -1,9 +1,8 @@
-using Pryvd.Hosting;
 using System.Globalization;
 using Pryvd.Agent.Data;
-using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
@@ -52,10 +51,7 @@ internal sealed class CloneWork(AgentContext context)
         await Task.Run(() => CopyStore.Delete(folder), cancel);
         var pauseLimit = StandbySchedule.MaxHold(state, isRunning: true);
         var pauseMs = ((int)pauseLimit.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-        await RunAsync(
-            [.. OwnProgram.Command, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs],
-            cancel
-        );
+        await RunAsync([.. OwnProgram.Command, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs], cancel);
         return CopyCatalog
             .Create(context.Session)
             .Scan()

@@ -1,9 +1,9 @@
-using Pryvd.Hosting;
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Jobs;
 using Pryvd.Rpc;

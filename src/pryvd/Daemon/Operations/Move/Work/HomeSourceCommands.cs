@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Pryvd.Agent.Data;
-using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 
@@ -104,10 +103,7 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     private BoundedCommand OwnCommand(string[] command)
     {
         var plain = CommandOf(command);
-        return plain with
-        {
-            Environment = plain.Environment.Concat(OwnProgram.Variables).ToDictionary(StringComparer.Ordinal),
-        };
+        return plain with { Environment = plain.Environment.Concat(OwnProgram.Variables).ToDictionary(StringComparer.Ordinal) };
     }
 
     /// <summary>

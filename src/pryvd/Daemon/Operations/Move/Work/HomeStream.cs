@@ -1,7 +1,6 @@
-using Pryvd.Hosting;
 using Pryvd.Agent.Data;
-using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
 

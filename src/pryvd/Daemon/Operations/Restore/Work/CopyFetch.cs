@@ -1,6 +1,5 @@
 using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
-using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;

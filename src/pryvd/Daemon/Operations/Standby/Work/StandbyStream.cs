@@ -1,9 +1,9 @@
-using Pryvd.Hosting;
 using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Rpc;

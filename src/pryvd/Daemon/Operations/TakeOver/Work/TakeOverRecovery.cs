@@ -1,8 +1,8 @@
-using Pryvd.Hosting;
 using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
