@@ -59,7 +59,10 @@ internal static class AlertSituations
         ["restore_unfinished"] = world =>
             world.State with
             {
-                Cluster = world.State.Cluster! with { Restoration = new Restoration(Make.StartMs, DrillOf: "") },
+                Cluster = ComponentCommandBuilder.Cluster().State.Cluster! with
+                {
+                    Restoration = new Restoration(Make.StartMs, DrillOf: ""),
+                },
             },
         ["backup_node_down"] = With(world =>
         {
