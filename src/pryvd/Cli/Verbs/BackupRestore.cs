@@ -102,18 +102,6 @@ internal static class BackupRestore
         });
     }
 
-    public static async Task<int> StartAsync(Call call, StoredBackup backup, bool onlyVerify, string cause, bool detach)
-    {
-        var request = new RestoreBackupRequest
-        {
-            Instance = backup.Subject,
-            Copy = backup.Id,
-            OnlyVerify = onlyVerify,
-            Cause = cause,
-        };
-        return await JobStart.FollowAsync(call, await SendAsync(call, request), detach, "restores the instance");
-    }
-
     public static Task<WriteReply> SendAsync(Call call, RestoreBackupRequest request) =>
         call.Write(request, options => call.Daemon.Backups.RestoreBackupAsync(request, options));
 

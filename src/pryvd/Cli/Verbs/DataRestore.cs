@@ -42,8 +42,15 @@ internal static class DataRestore
             }
 
             var backup = listing.RequireBackup(reply, await listing.BackupsAsync(reply), id);
-            await Question.Confirm(call, options.Yes, Warning(backup.Subject, listing.Describe(backup)));
-            return await BackupRestore.StartAsync(call, backup, onlyVerify: false, options.Cause, options.Detach);
+            var request = new RestoreDataRequest
+            {
+                Target = backup.Subject,
+                Copy = backup.Id,
+                OnlyBackups = true,
+                AcceptWarnings = true,
+                Cause = options.Cause,
+            };
+            return await new RestoreFlow(call, request).RunAsync(options.Yes, options.Detach);
         });
     }
 
