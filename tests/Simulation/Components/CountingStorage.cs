@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -13,6 +14,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
     private const int StandbyMs = 1_000;
 
     private readonly SortedSet<InstanceId> _homes = [];
+    private readonly Dictionary<InstanceId, (long Version, long TimeMs)> _preUpdate = [];
     private readonly SimWork _work = new(run, node, node.Later);
 
     public HomeList Homes => new(_homes.Count, [.. _homes]);
@@ -45,6 +47,8 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
                     Ordinal = instance.Number,
                     MomentMs = standby.MomentMs,
                     Term = standby.Term,
+                    KeptVersion = _preUpdate.GetValueOrDefault(instance).Version,
+                    KeptMomentMs = _preUpdate.GetValueOrDefault(instance).TimeMs,
                 }
             );
         }
@@ -102,6 +106,11 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
                     0,
                     assignment.History.StandbyTerm
                 );
+                var component = node.State.Running.Components[assignment.Instance.Component];
+                if (DataRollbacks.AwaitsCopy(component, assignment) && !run.Running(assignment.Instance).Any())
+                {
+                    _preUpdate[assignment.Instance] = (component.Version, run.NowMs);
+                }
             }
         }
 

@@ -7,16 +7,13 @@ namespace Simulation.Components;
 /// <summary>Simulates a machine's handling of replicas: they learn their roles from its local state and assume them.</summary>
 internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Action> later)
 {
-    private readonly Dictionary<InstanceId, (Assignment Order, RoleInfo Role)> _roles = [];
+    private readonly Dictionary<InstanceId, (Assignment Order, RoleInfo? Role)> _roles = [];
 
     /// <summary>Handles the agent's request for an instance's configuration.</summary>
     public void Follow(ClusterState state, Assignment assignment)
     {
-        if (RoleInfo.From(state, assignment) is { } role)
-        {
-            _roles[assignment.Instance] = (assignment, role);
-            later(run.Delay(30), () => NotifyAgent(assignment.Instance));
-        }
+        _roles[assignment.Instance] = (assignment, RoleInfo.From(state, assignment));
+        later(run.Delay(30), () => NotifyAgent(assignment.Instance));
     }
 
     public void Leave(InstanceId instance) => _roles.Remove(instance);
@@ -69,7 +66,9 @@ internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Acti
                         Generation = assignment.Generation,
                         SpecVersion = assignment.SpecVersion,
                         Role = role,
-                        ContentHashes = Configuration.NoHashes.Add(Configuration.RoleKey, role.Fingerprint),
+                        ContentHashes = role is null
+                            ? Configuration.NoHashes
+                            : Configuration.NoHashes.Add(Configuration.RoleKey, role.Fingerprint),
                     }
                 )
             );

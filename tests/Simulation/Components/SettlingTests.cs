@@ -1,0 +1,78 @@
+using System.Globalization;
+using Pryvd.Commands;
+using Pryvd.Model.Schema;
+
+namespace Simulation.Components;
+
+/// <summary>Invariant 20: after any change of a component the cluster settles, and then appends nothing to its log.</summary>
+public sealed class SettlingTests
+{
+    public static TheoryData<string> Files => [.. SpecEdits.Files.Keys];
+
+    [Fact]
+    public void Every_key_has_a_valid_edit()
+    {
+        // A new name is a new component, and only 'component clone' sets the other key.
+        var keys = SpecFields.Table.Fields.Select(field => field.Key?.Name).OfType<string>().Except(["component", "clone"]);
+        var files = SpecEdits.Files.Values.Select(SpecEdits.Parse).ToList();
+
+        Assert.All(keys, key =>
+            Assert.Contains(SpecEdits.Values[key], value =>
+                files.Exists(file => SpecEdits.Read(SpecEdits.Edit(file, key, value)) is not null)
+            )
+        );
+    }
+
+    [Theory]
+    [Trait("Length", "Slow")]
+    [MemberData(nameof(Files))]
+    public void The_cluster_settles_after_each_edit_and_after_undoing_it(string name)
+    {
+        var file = SpecEdits.Parse(SpecEdits.Files[name]);
+        var edits = SpecEdits.All.Where(edit => edit.Value is not null || file.Find(edit.Key) is not null);
+        Assert.All(edits.Where(edit => SpecEdits.Read(SpecEdits.Edit(file, edit.Key, edit.Value)) is not null), edit =>
+        {
+            var cluster = new SettlingCluster(1, hasStandbys: true);
+            Assert.True(cluster.Apply(file));
+            cluster.Apply(SpecEdits.Edit(file, edit.Key, edit.Value));
+            cluster.Apply(file);
+        });
+    }
+
+    [Fact]
+    public void A_standby_that_older_nodes_cannot_remove_stays_until_they_are_upgraded()
+    {
+        var file = SpecEdits.Parse(SpecEdits.Files["stateful"]);
+        var cluster = new SettlingCluster(1, hasStandbys: true, CommandVersions.Fifth);
+        Assert.True(cluster.Apply(file));
+        Assert.True(cluster.Apply(SpecEdits.Edit(file, "home", "anywhere")));
+        Assert.NotNull(cluster.Run.State.Newest.Running.Assignments.All.Single().Standby);
+
+        cluster.Run.RaiseVersion();
+        cluster.Settle();
+        Assert.Null(cluster.Run.State.Newest.Running.Assignments.All.Single().Standby);
+    }
+
+    /// <summary>SIM_COMPONENT_SEEDS sets the number of seeds.</summary>
+    [Fact]
+    [Trait("Length", "Slow")]
+    public void The_cluster_settles_after_each_of_a_series_of_random_edits()
+    {
+        var seeds = int.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "60", CultureInfo.InvariantCulture);
+        var edits = SpecEdits.All.ToArray();
+        Assert.All(Enumerable.Range(1, seeds), seed =>
+        {
+            var random = new Random(seed);
+            var cluster = new SettlingCluster((ulong)seed, hasStandbys: random.Next(2) == 0);
+            var file = SpecEdits.Parse(SpecEdits.Files.Values.ElementAt(seed % SpecEdits.Files.Count));
+            Assert.True(cluster.Apply(file));
+            for (var step = 0; step < 25; step++)
+            {
+                var next = random
+                    .GetItems(edits, 1 + random.Next(3))
+                    .Aggregate(file, (edited, edit) => SpecEdits.Edit(edited, edit.Key, edit.Value));
+                file = cluster.Apply(next) ? next : file;
+            }
+        });
+    }
+}
