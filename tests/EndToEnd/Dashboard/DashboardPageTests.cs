@@ -51,6 +51,23 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             }
         });
 
+    /// <summary>An answer that waited for an unresponsive node lacks that node's figures.</summary>
+    [BrowserFact]
+    public Task V1_one_slow_answer_does_not_delay_the_next_query() =>
+        WithPageAsync(async page =>
+        {
+            await page.EvaluateExpressionAsync(
+                """
+                import('./polling.js').then(({ PolledQuery }) => {
+                  let answers = 0;
+                  const ask = () => new Promise(done => setTimeout(() => done(++answers), answers ? 0 : 4000));
+                  window.slowOnce = new PolledQuery(ask, () => {}, 100);
+                })
+                """
+            );
+            await HoldsAsync(page, "(window.slowOnce.seek(''), window.slowOnce.answer > 1)");
+        });
+
     [BrowserFact]
     public Task V1_the_keyboard_reaches_everything() =>
         WithPageAsync(async page =>

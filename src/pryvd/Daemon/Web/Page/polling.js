@@ -2,7 +2,8 @@
 
 const INTERVAL = 5000;
 
-// A slow query is repeated less often, so that it uses at most 2 % of a CPU on the nodes.
+// A slow query is repeated less often, so that it uses at most 2 % of a CPU on the nodes. One slow answer does not count:
+// it usually waited for a node during a change of leader, and lacks that node's data.
 const IDLE_FACTOR = 50;
 
 // The debounce delay while the user types.
@@ -21,6 +22,7 @@ export class PolledQuery {
   #interval;
   #question;
   #due = 0;
+  #lastDuration = 0;
   #end = new AbortController();
 
   // ask(question, signal) returns the answer, which is refreshed after the interval.
@@ -57,7 +59,9 @@ export class PolledQuery {
       // If only a refresh failed, the previous answer is kept.
       this.answer = failure && !this.isOpen ? this.answer : answer;
       [this.failure, this.isOpen] = [failure, false];
-      this.#due = performance.now() + Math.max(this.#interval, IDLE_FACTOR * (performance.now() - start));
+      const duration = performance.now() - start;
+      this.#due = performance.now() + Math.max(this.#interval, IDLE_FACTOR * Math.min(duration, this.#lastDuration));
+      this.#lastDuration = duration;
       this.#changed();
     }
   }
