@@ -21,7 +21,7 @@ public static class JobRecords
             Values = { job.Values },
             State = job.State.Word(),
             Step = job.Step,
-            Message = Clip.To(job.Message, Job.MaxMessage),
+            Message = Clip.AtWord(job.Message, Job.MaxMessage),
         };
         if (job.Work is { } work)
         {

@@ -12,7 +12,7 @@ internal static class DecisionMessages
             Component = decision.Instance.Component,
             Ordinal = decision.Instance.Number,
             Action = Word(decision.Action),
-            Reason = decision.Reason,
+            Reason = Model.Clip.AtWord(decision.Reason, Commands.Limits.ReasonCharacters),
             ComponentVersion = decision.ComponentVersion,
             AssignmentChanged = decision.AssignmentChanged.Value,
             NodeChanged = decision.NodeChanged.Value,
@@ -39,7 +39,7 @@ internal static class DecisionMessages
         {
             Component = step.Component,
             Action = step.Action == UpdateAction.RollBack ? "roll_back" : step.Action.ToString().ToLowerInvariant(),
-            Reason = step.Reason,
+            Reason = Model.Clip.AtWord(step.Reason, Commands.Limits.ReasonCharacters),
             ComponentVersion = step.Version,
             ToVersion = step.RollbackVersion,
         };

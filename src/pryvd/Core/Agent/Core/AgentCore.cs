@@ -495,5 +495,5 @@ public sealed partial class AgentCore
             ? string.Create(CultureInfo.InvariantCulture, $"{end.Cause}, exit code {code}")
             : string.Create(CultureInfo.InvariantCulture, $"{end.Cause}, signal {end.Signal}");
 
-    private static string Clip(string text) => Model.Clip.To(text, LocalStatus.MaxDetail);
+    private static string Clip(string text) => Model.Clip.AtWord(text, LocalStatus.MaxDetail);
 }

@@ -247,13 +247,20 @@ internal static class PartAggregator
         };
     }
 
-    private static string CombineDetails(InstanceState worst, List<InstanceRuntime> running) =>
-        worst == InstanceState.Healthy
-            ? running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? ""
-            : Model.Clip.To(
-                string.Join(Separator, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(DescribePart)),
-                LocalStatus.MaxDetail
-            );
+    private static string CombineDetails(InstanceState worst, List<InstanceRuntime> running)
+    {
+        if (worst == InstanceState.Healthy)
+        {
+            return running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? "";
+        }
+
+        // The parts share one data folder, and the advice about a lost folder fits into a status only once.
+        var described =
+            worst == InstanceState.DataLost
+                ? running.Where(part => part.Status!.State == worst).Take(1)
+                : running.Where(part => part.Status!.State != InstanceState.Healthy);
+        return Model.Clip.AtWord(string.Join(Separator, described.Select(DescribePart)), LocalStatus.MaxDetail);
+    }
 
     /// <summary>
     /// Returns the reason code for the whole instance. It comes from the first program that the instance's status text mentions.

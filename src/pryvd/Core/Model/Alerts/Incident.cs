@@ -33,7 +33,7 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
     public bool IsOpen => IsLoss ? AcknowledgedMs == 0 : EndedMs == 0;
 
     public static Incident From(Notice notice, long sinceMs) =>
-        new(notice.Key, notice.Code.Name, Clip.To(notice.Text, MaxTextLength), notice.IsCritical, sinceMs);
+        new(notice.Key, notice.Code.Name, Clip.AtWord(notice.Text, MaxTextLength), notice.IsCritical, sinceMs);
 
     /// <summary>Returns the alert as it was recorded, or null if this release does not know its code.</summary>
     public Notice? ToNotice() =>

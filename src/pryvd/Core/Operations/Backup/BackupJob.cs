@@ -350,7 +350,10 @@ public static class BackupJob
 
         // The result text starts with the backup's size and id. Keep only the explanation that follows them.
         var explanation = result.Detail.Split("; ", 2)[^1].ReplaceLineEndings(" ");
-        return job.With(Inconsistent, Clip.To($"{job.Get(Inconsistent)}\n{name} is {explanation}".Trim('\n'), MaxFailuresLength));
+        return job.With(
+            Inconsistent,
+            Clip.AtWord($"{job.Get(Inconsistent)}\n{name} is {explanation}".Trim('\n'), MaxFailuresLength)
+        );
     }
 
     private static bool IsInconsistent(WorkResult result) =>
@@ -419,7 +422,7 @@ public static class BackupJob
         var next = Next(job, at, FailedResult, $"not saved: {failure}");
         return next with
         {
-            Job = next.Job!.With(Failures, Clip.To($"{job.Get(Failures)}\n{failure}".Trim('\n'), MaxFailuresLength)),
+            Job = next.Job!.With(Failures, Clip.AtWord($"{job.Get(Failures)}\n{failure}".Trim('\n'), MaxFailuresLength)),
         };
     }
 

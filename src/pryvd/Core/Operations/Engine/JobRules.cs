@@ -188,7 +188,7 @@ public static class JobRules
             StepOutcome.HandOver => new JobChange(job, []) { NeedsOtherLeader = true },
             StepOutcome.Halt => new JobChange(next with { State = JobState.Halted, Message = result.Message }, []),
             StepOutcome.RollBack => new JobChange(
-                next.With(Failure, Clip.To(result.Message, Job.MaxMessage)) with
+                next.With(Failure, Clip.AtWord(result.Message, Job.MaxMessage)) with
                 {
                     State = JobState.Cancelling,
                     Message = result.Message,
@@ -250,7 +250,7 @@ public static class JobRules
     private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
         result.Job is not null
         || result.Nodes.Count + result.Instances.Count + result.Users.Count > 0
-        || Clip.To(result.Message, Job.MaxMessage) != job.Message
+        || Clip.AtWord(result.Message, Job.MaxMessage) != job.Message
             ? Change(job with { Message = result.Message }, result)
             : null;
 

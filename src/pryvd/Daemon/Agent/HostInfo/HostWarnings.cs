@@ -122,7 +122,7 @@ internal static class HostWarnings
     /// </summary>
     private static NodeWarning WithError(ClusterSession session, NodeWarningKind kind, InstanceId instance, string error)
     {
-        var warning = new NodeWarning(kind, $"{instance}") { Detail = Clip.To(error, NodeWarning.MaxDetailLength) };
+        var warning = new NodeWarning(kind, $"{instance}") { Detail = Clip.AtWord(error, NodeWarning.MaxDetailLength) };
         var recorded = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Warnings ?? [];
         return recorded.FirstOrDefault(old => WithoutNumbers(old) == WithoutNumbers(warning), warning);
 

@@ -134,7 +134,7 @@ internal sealed class WorkRunner(
             work.Id,
             memory.Find(work.Id)?.Boot ?? bootId,
             state,
-            Clip.To(detail, Job.MaxMessage),
+            Clip.AtWord(detail, Job.MaxMessage),
             code
         );
         while (next != memory.Find(work.Id))
