@@ -56,7 +56,8 @@ internal sealed class SettlingCluster
     public ComponentRun Run { get; }
 
     /// <summary>Applies a file and waits until the cluster has settled. Returns false if the file is refused or unchanged.</summary>
-    public bool Apply(YamlMap file)
+    /// <param name="interruptAfterMs">If set, waits only this long, so that the next change interrupts this one.</param>
+    public bool Apply(YamlMap file, int? interruptAfterMs = null)
     {
         if (SpecEdits.Read(file) is not { } spec)
         {
@@ -71,6 +72,13 @@ internal sealed class SettlingCluster
         }
 
         _history.Add(SpecYaml.FormatInline(file));
+        if (interruptAfterMs is { } ms)
+        {
+            _history[^1] += $" for {ms} ms";
+            Run.Advance(ms);
+            return true;
+        }
+
         Settle();
         return true;
     }
@@ -95,6 +103,8 @@ internal sealed class SettlingCluster
     private void RequireFinished()
     {
         var (state, plan) = (Run.State.Newest, Planner.Plan(Run.Leader!.LeaderLoop.Input!));
+        var discarded = Run.LogLines.FirstOrDefault(line => line.Contains("bug in the planner", StringComparison.Ordinal));
+        Require(discarded is null, $"{discarded}");
         Require(plan.IsEmpty, "the plan is not carried out");
         Require(!state.Jobs.Values.Any(job => job.IsOpen), "a job does not end");
         if (plan.Waits.Any(wait => wait.NeedsOperator))

@@ -39,6 +39,39 @@ public sealed class SettlingTests
         });
     }
 
+    [Theory]
+    [InlineData("count: 3", "count: 3, replicas: 2")]
+    [InlineData("replicas: 2", "count: each_node")]
+    [InlineData("count: 2", "count: 2, run: once, update: { verify: { command: check } }")]
+    public void The_cluster_settles_after_changes_of_several_keys(params string[] versions)
+    {
+        var cluster = new SettlingCluster(1, hasStandbys: false);
+        foreach (var keys in versions)
+        {
+            Assert.True(cluster.Apply(SpecEdits.Parse($"{{ component: app, command: run, {keys} }}")));
+        }
+    }
+
+    [Theory]
+    [InlineData("http: /", "db: { image: other }, web: { image: web }")]
+    [InlineData("http: /", "db: { image: db }, web: { image: web, run: once }")]
+    [InlineData("command: check", "db: { image: db }, web: { image: other }")]
+    public void The_verification_of_a_project_ends(string check, string parts)
+    {
+        var file = SpecEdits.Parse(
+            $$"""
+            component: app
+            ports: { http: { part: web, port: 80 } }
+            update: { verify: { {{check}} } }
+            parts: { db: { image: db }, web: { image: web } }
+            """
+        );
+        var cluster = new SettlingCluster(1, hasStandbys: false);
+
+        Assert.True(cluster.Apply(file));
+        Assert.True(cluster.Apply(SpecEdits.Edit(file, "parts", $"{{ {parts} }}")));
+    }
+
     [Fact]
     public void A_standby_that_older_nodes_cannot_remove_stays_until_they_are_upgraded()
     {
@@ -58,11 +91,14 @@ public sealed class SettlingTests
     [Trait("Length", "Slow")]
     public void The_cluster_settles_after_each_of_a_series_of_random_edits()
     {
-        var seeds = int.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "60", CultureInfo.InvariantCulture);
-        var edits = SpecEdits.All.ToArray();
+        var seeds = int.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "100", CultureInfo.InvariantCulture);
+
+        // Every other series changes only the keys that decide which instances exist and how they are replaced.
+        string[] central = ["count", "home", "replicas", "exclusive", "run", "schedule", "standby", "update", "hooks", "nodes"];
         Assert.All(Enumerable.Range(1, seeds), seed =>
         {
             var random = new Random(seed);
+            var edits = SpecEdits.All.Where(edit => seed % 2 == 0 || central.Contains(edit.Key)).ToArray();
             var cluster = new SettlingCluster((ulong)seed, hasStandbys: random.Next(2) == 0);
             var file = SpecEdits.Parse(SpecEdits.Files.Values.ElementAt(seed % SpecEdits.Files.Count));
             Assert.True(cluster.Apply(file));
@@ -71,8 +107,10 @@ public sealed class SettlingTests
                 var next = random
                     .GetItems(edits, 1 + random.Next(3))
                     .Aggregate(file, (edited, edit) => SpecEdits.Edit(edited, edit.Key, edit.Value));
-                file = cluster.Apply(next) ? next : file;
+                file = cluster.Apply(next, random.Next(3) == 0 ? random.Next(8_000) : null) ? next : file;
             }
+
+            cluster.Settle();
         });
     }
 }

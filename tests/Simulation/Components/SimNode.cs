@@ -327,6 +327,9 @@ internal sealed class SimNode
                     )
                 );
                 break;
+            case AgentEffect.ReadSockets read:
+                Later(MeasuredMs, () => ToAgent(new AgentEvent.SocketsRead(read.Run.Instance, read.Run.Run, read.Ports, [])));
+                break;
             case AgentEffect.Thaw thaw:
                 Later(_run.Delay(600), () => Storage.Thaw(thaw));
                 break;

@@ -17,7 +17,9 @@ internal static class PerNodePlanner
         var assignments = state.Running.Assignments.ForComponent(spec.Name).ToList();
         var homes = state
             .Running.OrphanedHomes.Values.Where(home =>
-                home.Instance.Component == spec.Name && state.Nodes.Find(home.Node) is { IsRemoved: false }
+                home.Instance.Component == spec.Name
+                && spec.Has(home.Instance)
+                && state.Nodes.Find(home.Node) is { IsRemoved: false }
             )
             .ToList();
         var taken = assignments.Select(item => item.Instance).Concat(homes.Select(home => home.Instance)).ToHashSet();

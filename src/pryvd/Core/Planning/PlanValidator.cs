@@ -81,8 +81,15 @@ public static class PlanValidator
             && input.Running.IsHealthyAndCurrent(assignment)
             && updated.Contains(assignment.Instance)
         );
+
+        // New followers are not down: they cannot start until their instance has been updated and is a primary.
+        var alone = all.Where(assignment => assignment.Role == InstanceRole.Alone)
+            .Select(assignment => assignment.Instance.First)
+            .ToHashSet();
         var down = all.Count(assignment =>
-            assignment.RunVersion == component.RunVersion && !input.Running.IsHealthyAndCurrent(assignment)
+            assignment.RunVersion == component.RunVersion
+            && !input.Running.IsHealthyAndCurrent(assignment)
+            && !(assignment.Role == InstanceRole.Follower && alone.Contains(assignment.Instance.First))
         );
         var parallel = component.Spec.Update?.Parallel ?? 1;
         return stopping > 0 && stopping + down > parallel

@@ -31,6 +31,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             item is not { Stays: true, Bucket: not Bucket.WaitForHome, Assignment: { Wanted: true } assignment }
             || assignment.RunVersion != item.Component.RunVersion
             || IsOnDeadNode(builder, assignment)
+            || AwaitsFirstPrimary(builder, assignment)
         )
         {
             return null;
@@ -123,6 +124,16 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         || builder.Input.View.Find(assignment.Node) is { } node
             && node.Applied >= assignment.Changed.Value
             && !node.Differing.Contains(assignment.Instance);
+
+    /// <summary>
+    /// Whether this is a new follower of an instance that still runs without replicas. The follower cannot start until that
+    /// instance is updated, so the update must not wait for the follower.
+    /// </summary>
+    private static bool AwaitsFirstPrimary(PlanBuilder builder, Assignment assignment) =>
+        assignment.Role == InstanceRole.Follower
+        && builder
+            .Input.Running.Assignments.CopiesOf(assignment.Instance)
+            .Any(copy => copy is { Role: InstanceRole.Alone, Wanted: true } && !IsOnDeadNode(builder, copy));
 
     private static bool IsOnDeadNode(PlanBuilder builder, Assignment assignment) =>
         builder.Input.State.Nodes.Find(assignment.Node)?.State is null or NodeState.Dead;

@@ -79,7 +79,13 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         }
 
         var canary = (trials.FirstOrDefault(trial => trial.Item.Assignment!.Verify == component.RunVersion) ?? trials[0]).Item;
-        if (canary.Assignment!.Verify != component.RunVersion)
+        if (RunOnce.IsDone(canary.Assignment!, builder.Input.Running.StatusOf(canary.Assignment!)))
+        {
+            return Promote(builder, component, $"{canary.Instance} has exited with code 0, so no process is left to verify");
+        }
+
+        // A canary that this plan updates in place is verified by the next plan, because a plan changes an instance only once.
+        if (canary.Assignment!.Verify != component.RunVersion && canary.Bucket != Bucket.Update)
         {
             builder.Decide(
                 canary,

@@ -71,6 +71,12 @@ public sealed partial class AgentCore
         var next = runtime.Assignment is { } previous
             ? ApplyCheckChange(ApplyAssignmentChange(runtime, previous, assignment), previous, assignment)
             : InitializeRuntime(runtime, assignment, recorded);
+        if (runtime.Assignment?.Parent?.RunVersion != assignment.Parent?.RunVersion)
+        {
+            // A part that keeps running during an update verifies the new version anew.
+            next = next with { Verifying = null, Verified = null };
+        }
+
         var unchanged = accepted?.Stamp == StampOf(assignment) ? accepted : null;
         var lease = isNew ? PreviousLeaseOf(runtime, assignment) : unchanged?.PreviousLease?.ClampTo(_nowMs);
         _instances[runtime.Instance] = next with

@@ -229,6 +229,17 @@ internal static class PartAggregator
             ? counted.FindAll(part => part.Status!.State != InstanceState.Stopped)
             : counted;
         var worst = running.MaxBy(part => Array.IndexOf(_bySeverity, part.Status!.State))!.Status!;
+        var reason = isDone ? StatusReason.Done : ReasonOf([.. running.Select(part => part.Status!)]);
+
+        // A part that has exited with code 0 cannot run the 'verify' check, and the update must not wait for it.
+        if (
+            (worst.State, reason) is (InstanceState.Healthy, StatusReason.None)
+            && parts.Exists(part => part is { Assignment.Verify: > 0, Status.ReasonCode: StatusReason.Done })
+        )
+        {
+            reason = StatusReason.Verified;
+        }
+
         return worst with
         {
             SpecVersion = parts
@@ -242,7 +253,7 @@ internal static class PartAggregator
                 ' ',
                 running.Where(part => part.Status!.State == InstanceState.GaveUp).Select(part => part.Instance.Part)
             ),
-            ReasonCode = isDone ? StatusReason.Done : ReasonOf([.. running.Select(part => part.Status!)]),
+            ReasonCode = reason,
             Detail = isDone ? StatusReason.Done.Sentence() : CombineDetails(worst.State, running),
         };
     }

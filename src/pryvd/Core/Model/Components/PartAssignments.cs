@@ -45,18 +45,31 @@ public static class PartAssignments
         };
 
     private static IReadOnlyList<Assignment> Create(Assignment assignment) =>
-        [
-            .. assignment.Spec.PartProcesses.Select(process =>
-                assignment with
-                {
-                    Instance = assignment.Instance with { Part = process.Name },
-                    Parent = assignment,
-                    RunVersion = assignment.RunVersionOf(process.Part.Name),
-                    Spec = SpecOf(assignment.Spec, process.Part with { Name = process.Name }),
-                    Verify = IsVerifiedAt(assignment.Spec, process.Name) ? assignment.Verify : 0,
-                }
-            ),
-        ];
+        [.. assignment.Spec.PartProcesses.Select(process => Create(assignment, process.Name, process.Part))];
+
+    private static Assignment Create(Assignment parent, string name, ComponentSpec part)
+    {
+        var spec = SpecOf(parent.Spec, part with { Name = name });
+        if (parent.Spec.Update?.Verify is { Kind: CheckKind.Command } && name == MainPartOf(parent.Spec))
+        {
+            spec = spec with { Update = parent.Spec.Update };
+        }
+
+        // A part that the update leaves running has an earlier version, and must still run the check.
+        var runVersion = parent.RunVersionOf(part.Name);
+        return parent with
+        {
+            Instance = parent.Instance with { Part = name },
+            Parent = parent,
+            RunVersion = runVersion,
+            Spec = spec,
+            Verify = spec.Update is not null && parent.Verify == parent.RunVersion ? runVersion : 0,
+        };
+    }
+
+    /// <summary>Returns the part of the first port, or else the first part that keeps running.</summary>
+    private static string MainPartOf(ComponentSpec parent) =>
+        parent.Ports is [var first, ..] ? first.Part : parent.Parts.MinBy(RunOnce.AppliesTo)!.Name;
 
     private static bool IsVerifiedAt(ComponentSpec parent, string part) =>
         parent.Update?.Verify is { } verify && parent.Ports.Any(port => port.Name == verify.Port && port.Part == part);
