@@ -65,6 +65,8 @@ public sealed class PrivateDisk : IDisposable
     /// <summary>A command that runs its arguments inside the namespace.</summary>
     public string[] Enter => ["nsenter", $"--mount=/proc/{_holder.Id}/ns/mnt"];
 
+    public string Image => $"{_folder}/image";
+
     public void Dispose()
     {
         _holder.StandardInput.Close();

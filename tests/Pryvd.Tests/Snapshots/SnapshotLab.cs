@@ -26,6 +26,10 @@ internal sealed class SnapshotLab : IDisposable
         File.WriteAllText($"{Home}/{HomeMarker.FileName}", "{}");
     }
 
+    public PrivateDisk SourceDisk => _source;
+
+    public PrivateDisk TargetDisk => _target;
+
     public string Home => $"{_source.Folder}/home";
 
     public SourceState State => new($"{_source.Folder}/manifest", $"{_source.Folder}/references/home");

@@ -90,6 +90,9 @@ internal static class DiskCalls
     [DllImport(Library, EntryPoint = "fsetxattr", SetLastError = true)]
     public static extern int SetAttribute(SafeFileHandle file, byte[] name, byte[] value, nint size, int flags);
 
+    [DllImport(Library, EntryPoint = "fremovexattr", SetLastError = true)]
+    public static extern int RemoveAttribute(SafeFileHandle file, byte[] name);
+
     [DllImport(Library, EntryPoint = "fdopendir", SetLastError = true)]
     public static extern nint OpenDir(int folder);
 

@@ -32,7 +32,7 @@ internal static class Manifests
 
     private const int BufferBytes = 64 << 10;
     private const int IdLength = 16;
-    private const string Format = "pryvd manifest 1";
+    private const string Format = "pryvd manifest 2";
 
     public static TreeEntry Empty { get; } = new("", DiskEntry.FolderKind, new FileMetadata(0, 0, 0, 0, ""));
 
@@ -109,7 +109,7 @@ internal static class Manifests
         if (detail == ManifestDetail.Local)
         {
             writer.Write(entry.Inode);
-            writer.Write(entry.Changed);
+            writer.Write(entry.IsProvisional ? 0 : entry.Changed);
         }
 
         foreach (var chunk in entry.Hashes)

@@ -216,7 +216,12 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         using (var previous = Directory.Exists(state.PreviousSnapshot) ? DiskFolder.Open(state.PreviousSnapshot) : null)
         {
             var tracker = previous is null ? null : new SubvolumeTracker(previous);
-            var diff = new TreeDiff(writer.Write, (_, _) => settled, cancel) { Tracker = tracker, Journal = _journal };
+            var diff = new TreeDiff(writer.Write, (_, _) => settled, cancel)
+            {
+                Tracker = tracker,
+                Journal = _journal,
+                DirectWriters = new DirectWriters(),
+            };
             _copy = _known = diff.Run(current, _known, _copy).Manifest;
         }
 
@@ -260,6 +265,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
                 {
                     Tracker = tracker,
                     Journal = _journal,
+                    DirectWriters = new DirectWriters(),
                     Threads = IsFinal ? Environment.ProcessorCount : TreeDiff.BackgroundThreads,
                 };
                 tracker?.UntrackedBytes = 0;

@@ -32,6 +32,9 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <summary>Finds the changed blocks of a file. If null, changed files are read completely.</summary>
     public IBlockTracker? Tracker { get; init; }
 
+    /// <summary>Finds the files with direct writes. Null if no program writes to the folder.</summary>
+    public DirectWriters? DirectWriters { get; init; }
+
     /// <summary>The journal that records which files were read, or null if there is none.</summary>
     public ReadJournal? Journal { get; init; }
 
@@ -237,6 +240,12 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             return null;
         }
 
+        var hasDirectWriter = DirectWriters?.MayBeWriting(found.Entry) == true;
+        if (hasDirectWriter)
+        {
+            DirectWriters.AwaitSynchronous(file);
+        }
+
         FileDiff.AwaitWriters(file);
         var stat = DiskFolder.StatHandle(file);
         if (copy is null)
@@ -260,6 +269,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             Length = stat.Length,
             Hashes = hashes,
             Changed = isCurrent ? found.Entry.Changed : 0,
+            IsProvisional = hasDirectWriter || found.Entry.IsProvisional,
         };
         Journal?.Add(path, entry);
         return Finish(path, entry, copy, changesBefore);

@@ -35,6 +35,12 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     /// </summary>
     public long Changed { get; init; }
 
+    /// <summary>
+    /// Whether a direct write may have been in flight when the file was read. The change time is then not saved, so the next
+    /// transfer reads the file again.
+    /// </summary>
+    public bool IsProvisional { get; init; }
+
     public bool IsFolder => Kind == DiskEntry.FolderKind;
 
     /// <summary>Whether this is a regular file and not an additional hard link to an earlier entry.</summary>

@@ -73,9 +73,10 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         var manifest = standby.ManifestOf(standby.Next);
         if (standby.TryMoveOutSpare(folder, PreviousList))
         {
+            // A failing disk alters blocks without altering change times. Without the manifest, the first pass reads every block.
             if (File.Exists(manifest))
             {
-                File.Move(manifest, Manifest, overwrite: true);
+                File.Delete(manifest);
             }
 
             if (File.Exists(checkedByRounds))
