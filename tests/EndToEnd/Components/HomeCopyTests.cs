@@ -64,6 +64,14 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         Shell.Run("mount", "-o", $"remount,size={Megabytes / 2}m", full);
         network.RemoveQuota(2);
         await RequireRolledBackAsync(job, "has no space for the remaining data");
+
+        // The homes' own disk is watched like the disk of the data folder.
+        Shell.TryRun("dd", "if=/dev/zero", $"of={full}/ballast", "bs=1M", $"count={Megabytes}");
+        await Until.Holds(
+            "the full disk is reported",
+            async () => (await Full.Cli("status", "-o", "json")).Out.Contains($"at {full} is full", StringComparison.Ordinal),
+            Timeout
+        );
     }
 
     public new void Dispose()

@@ -25,6 +25,8 @@ internal sealed partial class MountTable
     public MountTable(IEnumerable<string> lines) =>
         _points = [.. lines.Select(line => Unescape(line.Split(' ')[MountPointField]))];
 
+    public IReadOnlyList<string> Points => _points;
+
     /// <exception cref="IOException">The table cannot be read.</exception>
     public static MountTable Read() => new(File.ReadLines(MountInfo));
 

@@ -356,6 +356,13 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         var retired = CopyStore.PutAside(folder);
         DurableFile.CreateFolder(paths.Homes);
+        if (File.Exists($"{paths.Homes}.img") && FileSystem.KindOf(paths.Homes) != FileSystemKind.Btrfs)
+        {
+            throw new IOException(
+                $"{paths.Homes}.img is not mounted, and mounting it later would hide a new data folder. Run 'mount {paths.Homes}'."
+            );
+        }
+
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
         Subvolumes.CreateFolder(folder);
         HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());

@@ -49,6 +49,15 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Null(HomeFolders.FindDataError(assignment, Home));
     }
 
+    [Fact]
+    public void No_home_is_created_beneath_the_mount_point_of_an_image()
+    {
+        File.WriteAllText($"{Paths.Homes}.img", "");
+
+        Assert.Throws<IOException>(() => Folders.Ensure(Make.Assignment(Make.Core0, 7)));
+        Assert.False(Directory.Exists(Home));
+    }
+
     /// <summary>A move can still copy the home to another node, where the user may exist.</summary>
     [Fact]
     public void A_home_is_created_even_if_the_user_of_the_instance_does_not_exist()

@@ -1,7 +1,5 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
-using Pryvd.Health;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -10,22 +8,17 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Monitors the disk that holds the data folder, and reports when it is nearly full or slow. Also refills the space reserved for
-/// emergencies.
+/// Monitors the disks of the data folder and of the homes, and reports when one is nearly full or the first is slow. Also refills
+/// the space reserved for emergencies.
 /// </summary>
 internal sealed class DiskMonitor(NodeHost host)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SlowFlush = TimeSpan.FromSeconds(1);
     private const int SlowFlushes = 3;
-    private static readonly TimeSpan ScanWaitTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan UsageCacheDuration = TimeSpan.FromMinutes(10);
 
-    private readonly DiskUsage _use = new(new AgentPaths(Path.GetFullPath(host.Folder.Path)));
-    private readonly long _startedAt = Stopwatch.GetTimestamp();
-    private DiskSpaceTrend _freeSpace = DiskSpaceTrend.Unknown;
-    private (string Text, TimeSpan At)? _cachedUsage;
-    private Task<string>? _scan;
+    private readonly AgentPaths _paths = new(Path.GetFullPath(host.Folder.Path));
+    private Dictionary<string, WatchedDisk> _disks = [];
     private string _lastError = "";
 
     /// <summary>
@@ -38,14 +31,20 @@ internal sealed class DiskMonitor(NodeHost host)
 
     private string Name => host.Session?.NodeName ?? host.Options.Name;
 
-    private TimeSpan Now => Stopwatch.GetElapsedTime(_startedAt);
-
     private void Check()
     {
         try
         {
             DiskReserve.Current?.Fill();
-            _freeSpace = _freeSpace.WithSample(FileSystem.SpaceOf(host.Folder.Path), Now);
+            _disks = WatchedDisk
+                .FoldersOfHomes(_paths)
+                .Prepend(_paths.Data)
+                .ToDictionary(folder => folder, folder => _disks.GetValueOrDefault(folder) ?? new WatchedDisk(_paths, folder));
+            foreach (var disk in _disks.Values)
+            {
+                disk.Measure();
+            }
+
             Report(FindCondition());
             _lastError = "";
         }
@@ -79,7 +78,10 @@ internal sealed class DiskMonitor(NodeHost host)
     {
         // Also checks whether the Raft log has run out of space. With a quota or a small disk, creating a log file can fail even
         // though the disk reports free space.
-        if (_freeSpace.Kind != NodeConditionKind.DiskFull && (host.Session as MemberSession)?.Runner.LogRefusal is { } writeError)
+        if (
+            _disks[_paths.Data].Kind != NodeConditionKind.DiskFull
+            && (host.Session as MemberSession)?.Runner.LogRefusal is { } writeError
+        )
         {
             return new(
                 NodeConditionKind.DiskFull,
@@ -87,42 +89,8 @@ internal sealed class DiskMonitor(NodeHost host)
             );
         }
 
-        if (_freeSpace.Kind == NodeConditionKind.None)
-        {
-            _cachedUsage = null;
-            return CheckLatency();
-        }
-
-        return _freeSpace.ToCondition(Name, DescribeUsage());
-    }
-
-    /// <summary>
-    /// Describes what uses the disk space. Scanning the files may take minutes, so the scan runs in the background. It must not
-    /// delay urgent responses to a full disk, such as transferring leadership or restoring the reserved space.
-    /// </summary>
-    private string DescribeUsage()
-    {
-        if (_cachedUsage is { } cached && Now - cached.At <= UsageCacheDuration)
-        {
-            return cached.Text;
-        }
-
-        var (used, backups) = (_freeSpace.Space.Bytes - _freeSpace.Space.FreeBytes, LocalBackupFolder());
-        var scan = _scan ??= Task.Factory.StartNew(
-            () => _use.Describe(used, backups),
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default
-        );
-        if (Task.WaitAny([scan], ScanWaitTimeout) < 0)
-        {
-            return _cachedUsage?.Text ?? "not counted yet";
-        }
-
-        _scan = null;
-        var text = scan.GetAwaiter().GetResult();
-        _cachedUsage = (text, Now);
-        return text;
+        var fullest = _disks.Values.MaxBy(disk => disk.Kind)!;
+        return fullest.Kind == NodeConditionKind.None ? CheckLatency() : fullest.ToCondition(Name, LocalBackupFolder());
     }
 
     /// <summary>Reports a slow disk if all recent flushes were slow, or the current flush is hanging.</summary>

@@ -8,9 +8,10 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Reports what uses the space on the data folder's disk. It scans all files, so it is only called when space is low.
+/// Reports what uses the space on one disk. It scans all files, so it is only called when space is low.
 /// </summary>
-internal sealed class DiskUsage(AgentPaths paths)
+/// <param name="root">The node's data folder, or a folder within it that is on another disk.</param>
+internal sealed class DiskUsage(AgentPaths paths, string root)
 {
     private const int MaxItems = 4;
 
@@ -78,8 +79,11 @@ internal sealed class DiskUsage(AgentPaths paths)
 
     private static string[] Entries(string folder) => Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];
 
+    /// <summary>On a disk of homes the path decides, because each Btrfs subvolume has its own device number.</summary>
     private bool IsOnDisk(string folder) =>
-        FileStat.FromPath(folder) is { } stat && stat.Device == FileStat.FromPath(paths.Data)?.Device;
+        root != paths.Data
+            ? $"{folder}/".StartsWith($"{root}/", StringComparison.Ordinal)
+            : FileStat.FromPath(folder) is { } stat && stat.Device == FileStat.FromPath(paths.Data)?.Device;
 
     private static long TrySize(string folder)
     {
