@@ -72,7 +72,7 @@ public sealed class StandbyLeaseTests(ITestOutputHelper output) : AlertClusterTe
         await AlertAsync("node_dead_with_instances");
         await RunAsync("component", "failover", "db/0", "--yes", "--detach");
         await WaitAsync("the failover waits", async () =>
-            (await RunAsync("alert", "list")).Contains("waiting for the lease", StringComparison.Ordinal)
+            (await RunAsync("job", "list", "-o", "json")).Contains("waiting for the lease", StringComparison.Ordinal)
         );
         await RunAsync("component", "failover", "db/0", "--yes", "--machine-off");
 

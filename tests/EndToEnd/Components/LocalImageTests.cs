@@ -38,7 +38,7 @@ public sealed class LocalImageTests(ITestOutputHelper output) : ClusterTest(outp
     [ContainerFact]
     public async Task A_local_image_replaces_an_older_one_on_the_node_unless_it_is_for_other_processors()
     {
-        var node = await StartAsync();
+        var node = Assert.Single(await StartAsync());
         Load(node, Base);
         Load(_laptop, Base, ",\"WorkingDir\":\"/etc\"");
         await WriteProjectAsync($"image: '{Base}'", "pwd");
@@ -50,16 +50,35 @@ public sealed class LocalImageTests(ITestOutputHelper output) : ClusterTest(outp
         Assert.Contains("is for s390x processors", (await ApplyAsync()).Exits(1).Error, StringComparison.Ordinal);
     }
 
-    private async Task<ContainerEngine> StartAsync()
+    [ContainerFact]
+    public async Task The_standby_node_loads_the_image_before_any_failover()
     {
-        var node = Own(ContainerEngine.New());
-        _laptop = Own(ContainerEngine.New());
-        await Nodes.FormAsync(
-            new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = node.Socket } }
+        var engines = await StartAsync(nodes: 3);
+        await WriteAsync("app/Dockerfile", $"FROM {Base}\nLABEL app=shop\n");
+        await WriteProjectAsync("build: ./app", "pwd", home: "standby");
+
+        (await ApplyAsync()).Ok();
+
+        await Until.Holds(
+            "the home and the standby node have the image",
+            () => Task.FromResult(engines.Count(engine => engine.Run("images", "-q", "-f", "label=app=shop").Trim() != "") == 2),
+            TimeSpan.FromMinutes(1),
+            TimeSpan.FromSeconds(1)
         );
+    }
+
+    private async Task<List<ContainerEngine>> StartAsync(int nodes = 1)
+    {
+        var engines = Enumerable.Range(0, nodes).Select(_ => Own(ContainerEngine.New())).ToList();
+        _laptop = Own(ContainerEngine.New());
+        var habitats = engines.Select(engine => new Habitat
+        {
+            Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = engine.Socket },
+        });
+        await Nodes.FormAsync([.. habitats]);
         Directory.CreateDirectory($"{Folder}/app");
         Load(_laptop, Base);
-        return node;
+        return engines;
     }
 
     private void Load(ContainerEngine engine, string name, string config = "", string? processor = null)
@@ -70,11 +89,11 @@ public sealed class LocalImageTests(ITestOutputHelper output) : ClusterTest(outp
 
     private Task WriteAsync(string path, string text) => File.WriteAllTextAsync($"{Folder}/{path}", text);
 
-    private Task WriteProjectAsync(string image, string command) =>
+    private Task WriteProjectAsync(string image, string command, string home = "wait") =>
         WriteAsync(
             "compose.yaml",
             $$"""
-            x-pryvd: { update: { healthy_for: 500ms } }
+            x-pryvd: { home: {{home}}, update: { healthy_for: 500ms } }
             services:
               app:
                 {{image}}

@@ -130,7 +130,7 @@ public sealed class AlertLifecycleTests
     public void The_reported_outage_lasts_until_the_instance_serves()
     {
         var starting = Failover(1, Make.StartMs) with { State = Pryvd.Model.Jobs.JobState.Running };
-        var rig = new AlertRig(WithJob(StateOf(null), starting)) { NodeHistory = [Died(Make.StartMs - 20_000)] };
+        var rig = new AlertRig(WithJob(StateOf(null), starting)) { NodeHistory = [Died(Make.StartMs - 100_000)] };
         rig.Run(Minute);
         rig.Cluster = WithJob(
             StateOf(null),
@@ -140,7 +140,7 @@ public sealed class AlertLifecycleTests
         rig.Cluster = StateOf(null);
         rig.Run(Minute);
 
-        Assert.Contains("after an outage of 83 s", Assert.Single(rig.Active).Text, StringComparison.Ordinal);
+        Assert.Contains("after an outage of 163 s", Assert.Single(rig.Active).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,6 +37,9 @@ internal static class DataProtectionAlerts
             .Concat(MissingStandbys(state, nowMs))
             .Concat(MissingReplicas(state, nowMs));
 
+    /// <summary>Whole minutes would hide up to a third of an outage with the default failover delay.</summary>
+    private static string FormatOutage(long ms) => ms is >= 1_000 and < 600_000 ? $"{ms / 1_000} s" : Age.Format(ms);
+
     /// <summary>
     /// Continues the outage alert of a dead node until its instances serve again, which is when clients see it end.
     /// </summary>
@@ -85,7 +88,7 @@ internal static class DataProtectionAlerts
             var from = job.Get(Job.From);
             var downMs = state.Nodes.Find(from) is { } node ? downtime.SinceMs(node, loss.AtMs) : 0;
             var duration = job.Get(FailoverJob.ServingMs) is { } servingMs
-                ? $"an outage of {Age.Format(servingMs - downMs)}"
+                ? $"an outage of {FormatOutage(servingMs - downMs)}"
                 : Age.Format(loss.AtMs - downMs);
             var after = downMs > 0 ? $" after {duration}" : "";
             var text = $"{loss.Instance} failed over to {loss.To}{after}. {loss.Writes}; they may still be on {from}.";
