@@ -1,0 +1,82 @@
+using Pryv.V1;
+using Pryvd.Cli.Setup;
+
+namespace Pryvd.Tests.Cli;
+
+public sealed class UpgradeChecksTests
+{
+    private const string Good = """
+        architecture=x86_64
+        free_kib=9000000
+        program=apt-get
+        program=pryvd
+        package_version=0.9.0~git20260101.bbb-1
+        program_version=0.9.0
+        status={"cluster_id":"ours","version":"0.9.0"}
+        """;
+
+    private static readonly PackageFile[] Packages = [new("pryvd_0.10.0-1_amd64.deb")];
+
+    [Theory]
+    [InlineData("status=", "none=", "no daemon answers")]
+    [InlineData("ours", "theirs", "not a node of this cluster")]
+    [InlineData("package_version=", "none=", "not installed from a package")]
+    [InlineData("x86_64", "aarch64", "no deb package")]
+    [InlineData("9000000", "9000", "MiB free")]
+    public void Each_obstacle_is_reported(string fact, string changed, string expected)
+    {
+        var problems = UpgradeChecks.Problems(Survey(Good.Replace(fact, changed, StringComparison.Ordinal)), "ours", Packages);
+
+        Assert.Contains(expected, Assert.Single(problems), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("0.8.7-1", true)]
+    [InlineData("0.9.0~git20260101.aaa-1", false)]
+    [InlineData("0.10.0-1", false)]
+    public void Only_an_earlier_release_is_a_downgrade(string version, bool expected) =>
+        Assert.Equal(expected, UpgradeChecks.IsDowngrade(Survey(Good), version));
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("package=incomplete", false)]
+    [InlineData("program_version=0.9.1", false)]
+    [InlineData("package_version=0.8.0-1", false)]
+    public void A_node_is_up_to_date_only_when_its_daemon_runs_the_complete_package(string fact, bool expected) =>
+        Assert.Equal(expected, UpgradeChecks.IsUpToDate(Survey($"{fact}\n{Good}"), "0.9.0~git20260101.bbb-1"));
+
+    [Fact]
+    public void Silent_nodes_and_unhealthy_components_block_unless_the_component_is_ignored()
+    {
+        var status = new StatusReply
+        {
+            Members =
+            {
+                new Member { Name = "n3", Problem = "connection refused" },
+            },
+        };
+        Node[] nodes =
+        [
+            new() { Name = "n1", State = "ready" },
+            new() { Name = "n2", State = "dead" },
+            new() { Name = "n3", State = "maintenance" },
+        ];
+        Component[] components = [ComponentOf("db", ""), ComponentOf("web", "is failed"), ComponentOf("test", "is failed")];
+
+        var blockers = UpgradeChecks.Blockers(status, nodes, components, ["test"]);
+
+        Assert.Equal(["n2", "n3", "web/0"], blockers.Select(text => text.Split(' ')[0]));
+    }
+
+    private static Component ComponentOf(string name, string missing) =>
+        new()
+        {
+            Name = name,
+            Instances =
+            {
+                new Instance { Id = $"{name}/0", Missing = missing },
+            },
+        };
+
+    private static MachineSurvey Survey(string output) => new(output, DateTimeOffset.UnixEpoch);
+}
