@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using EndToEnd.Harness;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Grpc.Reflection.V1;

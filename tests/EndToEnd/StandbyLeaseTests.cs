@@ -1,7 +1,6 @@
 using System.Globalization;
 using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
-using EndToEnd.Harness;
 using Pryv.V1;
 using Xunit.Abstractions;
 

@@ -9,6 +9,7 @@ import contextlib
 import dataclasses
 import datetime
 import os
+import re
 import time
 from collections.abc import Callable
 
@@ -81,7 +82,7 @@ class Story(OnMachines):
         self.assertEqual(2, len(result["upgraded"]))
         self.laptop.pryvd("snapshot", "inspect", result["snapshot"])
         self.laptop.folder = self.stage.project
-        version = self.laptop.json("version")["version"]
+        version = re.split("[-+]", self.laptop.json("version")["version"])[0]
         self.assertEqual([version] * 3, [node["version"] for node in self.laptop.json("node", "list")["nodes"]])
         self.assertEqual(started, self.database_start(), "the database restarted")
         return Allowed()

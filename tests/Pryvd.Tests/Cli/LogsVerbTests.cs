@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Pryv.V1;
 using Pryvd.Cli;
 using Pryvd.Guard.Output;
+using Pryvd.Model;
 
 namespace Pryvd.Tests.Cli;
 
@@ -35,7 +36,7 @@ public sealed class LogsVerbTests
                             written.Select(text => new LogLine
                             {
                                 Stream = text == "!" ? InstanceLog.OwnStream : "stdout",
-                                Text = ByteString.CopyFromUtf8(text == "!" ? InstanceLog.StartsAgain : text),
+                                Text = ByteString.CopyFromUtf8(text == "!" ? LogNotices.StartsAgain : text),
                             }),
                         },
                     }
@@ -92,9 +93,9 @@ public sealed class LogsVerbTests
                     {
                         Lines =
                         {
-                            new[] { "of old", InstanceLog.StartsAgain, "of now" }.Select(text => new LogLine
+                            new[] { "of old", LogNotices.StartsAgain, "of now" }.Select(text => new LogLine
                             {
-                                Stream = text == InstanceLog.StartsAgain ? InstanceLog.OwnStream : "stdout",
+                                Stream = text == LogNotices.StartsAgain ? InstanceLog.OwnStream : "stdout",
                                 Text = ByteString.CopyFromUtf8(text),
                             }),
                         },

@@ -11,7 +11,7 @@ public sealed class UpgradeChecksTests
         program=apt-get
         program=pryvd
         package_version=0.9.0~git20260101.bbb-1
-        program_version=0.9.0
+        program_version=0.9.0-git20260101.bbb
         status={"cluster_id":"ours","version":"0.9.0"}
         """;
 

@@ -192,7 +192,7 @@ internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOption
 
         try
         {
-            return (await NodesAsync()).Any(known => known.Name == node.Name && known.Version == version)
+            return (await NodesAsync()).Any(known => known.Name == node.Name && known.Version == UpgradeChecks.ReleaseOf(version))
                 ? (await BlockersAsync()).FirstOrDefault()
                 : $"{node.Name} has not reported version {version} to the leader.";
         }

@@ -95,7 +95,7 @@ internal sealed class MachineSurvey
     public string PackageVersion => Fact("package_version");
 
     /// <summary>Whether the running daemon has the version of the installed program.</summary>
-    public bool IsDaemonCurrent => Status("version") == Fact("program_version");
+    public bool IsDaemonCurrent => Status("version") == UpgradeChecks.ReleaseOf(Fact("program_version"));
 
     public bool IsDaemonRunning => _status is not null;
 

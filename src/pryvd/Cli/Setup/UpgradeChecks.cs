@@ -38,6 +38,9 @@ internal static class UpgradeChecks
     public static bool IsDowngrade(MachineSurvey machine, string packageVersion) =>
         MachineChecks.VersionOf(packageVersion) < MachineChecks.VersionOf(machine.PackageVersion);
 
+    /// <summary>Returns a program's version as its daemon reports it, without the suffix that names the commit.</summary>
+    public static string ReleaseOf(string programVersion) => programVersion.Split('-', '+')[0];
+
     public static bool IsUpToDate(MachineSurvey machine, string packageVersion) =>
         machine.IsPryvdInstalled && machine.PackageVersion == packageVersion && machine.IsDaemonCurrent;
 

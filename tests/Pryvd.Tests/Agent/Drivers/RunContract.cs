@@ -1,5 +1,5 @@
 using Pryvd.Agent.Drivers;
-using Pryvd.Guard.Output;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
@@ -126,7 +126,7 @@ public abstract class RunContract : IAsyncLifetime
             await DriverLab.Until($"'{written}' is in the output", () => (output = Lab.Output(request)).Contains(written));
         }
 
-        Assert.Equal(["one", InstanceLog.StartsAgain, "two"], output.Distinct());
+        Assert.Equal(["one", LogNotices.StartsAgain, "two"], output.Distinct());
     }
 
     [Fact]
