@@ -158,9 +158,9 @@ public sealed class CheckTests
         Assert.Equal(error, await Probes.ProbeAsync(check, Target(1), CancellationToken.None));
     }
 
-    /// <summary>An exit code alone is not informative.</summary>
+    /// <summary>An exit code alone is not informative. Lines are ordered only within one stream.</summary>
     [Theory]
-    [InlineData("echo looks; echo no route to db for hunter2 >&2; echo; exit 3", "no route to db for ${var.key}")]
+    [InlineData("echo looks >&2; echo no route to db for hunter2 >&2; echo; exit 3", "no route to db for ${var.key}")]
     [InlineData("echo all is well", null)]
     [InlineData("exit 3", "the command exited with code 3")]
     public async Task A_command_that_fails_is_quoted_with_its_last_line_and_without_secrets(string script, string? error)
