@@ -64,7 +64,7 @@ public static class RestoreJob
         Name,
         [
             new("fetch", Fetch, WorkStep.Stop),
-            new("stop", Stop, LocksSubjects: true),
+            new("stop", StopUnlessWaived, LocksSubjects: true),
             new(
                 "put",
                 (job, input) => WithRollback(job, input, SwapData(job, input, Restored)),
@@ -177,6 +177,14 @@ public static class RestoreJob
     /// Whether the text is a backup id. Backup ids are hexadecimal, unlike the ids of other data that can be restored.
     /// </summary>
     private static bool IsBackupId(string copy) => copy.All(char.IsAsciiHexDigit);
+
+    /// <summary>The instance may have started on its current data during the download, and accepted new writes.</summary>
+    private static StepResult StopUnlessWaived(Job job, StepInput input) =>
+        WithAssignment(job, input, assignment =>
+            DataRollbackScheduler.IsWaived(job, assignment)
+                ? StepResult.RollBack($"a later rollback keeps the data of {assignment.Instance}, so nothing was changed")
+                : Stop(job, input)
+        );
 
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
     private static StepResult Stop(Job job, StepInput input) => WithAssignment(job, input, first =>

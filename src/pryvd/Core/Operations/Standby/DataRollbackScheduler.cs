@@ -35,6 +35,10 @@ public static class DataRollbackScheduler
         && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Outcome: VersionOutcome.Ran }
         && !JobsOf(state, assignment).Any(job => job.Get(Failed) == failed && job.State is JobState.Done or JobState.Cancelled);
 
+    /// <summary>Whether the job was started for a rollback that an operator has since replaced with one that keeps the data.</summary>
+    public static bool IsWaived(Job job, Assignment assignment) =>
+        job.Get(ForVersion) is not null && assignment.Rollback.ReturnTo == 0;
+
     /// <summary>Returns the restore jobs to start now.</summary>
     public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
         RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
