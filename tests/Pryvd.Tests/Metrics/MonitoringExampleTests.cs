@@ -250,8 +250,10 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
 
     private static string SeriesOf(string name, string labels)
     {
-        var all = labels
-            .Split(',', StringSplitOptions.RemoveEmptyEntries)
+        // The value of a label can contain commas.
+        var all = Regex
+            .Matches(labels, @"\w+=""(?:\\.|[^""\\])*""")
+            .Select(label => label.Value)
             .Concat(CommonLabels)
             .DistinctBy(label => label.Split('=')[0])
             .Order(StringComparer.Ordinal);
