@@ -10,6 +10,7 @@ namespace Pryvd.Tests.Cli;
 public sealed class FuzzTests
 {
     private const int Runs = 1500;
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Random_arguments_never_cause_an_unhandled_exception()
@@ -23,9 +24,15 @@ public sealed class FuzzTests
             {
                 Environment = { ["PRYVD_SOCKET"] = folder.In("none.sock"), ["PRYVD_CONFIG"] = folder.In("none.yaml") },
             };
-            var exit = await run.ExecuteAsync(args);
+
+            // Some commands run until they are interrupted.
+            using var interrupt = new CancellationTokenSource(TimeSpan.FromSeconds(3));
+            var execution = Task.Run(() => run.ExecuteAsync(args, interrupt.Token));
+            await Task.WhenAny(execution, Task.Delay(ExitTimeout));
+            Assert.True(execution.IsCompleted, $"'{string.Join(' ', args)}' ignores the interrupt");
+            var exit = await execution;
             var report = $"{string.Join(' ', args)}\n{run.Error}";
-            Assert.True(exit is (>= 0 and <= 5) or 255, $"exit {exit}, {report}");
+            Assert.True(exit is (>= 0 and <= 5) or 255 || exit == Pryvd.Cli.ExitCode.Interrupted, $"exit {exit}, {report}");
             Assert.DoesNotContain("this is a bug", report, StringComparison.Ordinal);
             Assert.DoesNotContain("   at ", report, StringComparison.Ordinal);
         });
