@@ -165,6 +165,7 @@ public sealed class MemberSession : ClusterSession
         try
         {
             store = await context.OpenStateAsync();
+            await StartCheck.CheckUpgradeAsync(store.Read().State, context, stop);
             Reconcile(log, store, context);
             if (store.Configuration.IsEmpty && !log.Base.Configuration.IsEmpty)
             {

@@ -13,7 +13,7 @@ namespace Pryvd.Sessions;
 /// <summary>
 /// Asks the peers whether this node may start with the data on its disk. There are four checks. (1) The log must not be from
 /// before a cluster recovery or restore, because the node could then form a second cluster. (2) A clone of a running node must
-/// not start. (3) A node whose disk lost acknowledged log entries must not vote. (4) At the first start after an upgrade, all
+/// not start. (3) A node whose disk lost acknowledged log entries must not vote. (4) After a join or an upgrade, all
 /// peers must run a compatible version.
 /// </summary>
 internal static class StartCheck
@@ -62,6 +62,25 @@ internal static class StartCheck
             .Take(Configuration.MaxMembers + 1)
             .ToList();
         return Task.Run(() => CheckWithPeersAsync(own, members, isOnlyVoter, context, stop), stop);
+    }
+
+    /// <summary>
+    /// At the first start after an upgrade, asks the peers that the stored state lists with an incompatible release. Later starts
+    /// skip this, so that an old node which returns cannot keep the others from restarting.
+    /// </summary>
+    /// <exception cref="SessionException">One of these peers still runs that release.</exception>
+    public static async Task CheckUpgradeAsync(Model.ClusterState state, SessionContext context, CancellationToken stop)
+    {
+        var self = new Model.NodeId(context.Identity.Cluster.NodeId);
+        if (state.Nodes.Find(self)?.CommandVersion < CommandVersions.Known)
+        {
+            var outdated = state
+                .Nodes.Active.Where(node => node.Id != self && node.CommandVersion < CommandVersions.MinCompatible)
+                .Select(node => new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner))
+                .Take(Configuration.MaxMembers);
+            using var channels = CreateChannels(context);
+            await RequireCompatibleAsync(channels, outdated, stop);
+        }
     }
 
     /// <summary>Returns the error message for a member from before the cluster's last recovery.</summary>

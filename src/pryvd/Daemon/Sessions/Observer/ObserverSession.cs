@@ -102,6 +102,7 @@ public sealed class ObserverSession : ClusterSession
         var store = await context.OpenStateAsync();
         try
         {
+            await StartCheck.CheckUpgradeAsync(store.Read().State, context, stop);
             var self = store.Read().State.Nodes.Find(new Model.NodeId(context.Identity.Cluster.NodeId)) is { } node
                 ? new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner)
                 : null;
