@@ -29,6 +29,24 @@ public sealed class LongLeaseTests
         Assert.Null(_world.Run(Core0));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_process_outlives_its_lease_only_if_this_daemon_saw_failover_being_turned_off(bool hasRestarted)
+    {
+        var run = _world.Run(Core0)!.Run;
+        _world.HasLeader = false;
+        if (hasRestarted)
+        {
+            _world.RestartDaemon();
+        }
+
+        _world.Assign(Core0, (current, _) => current! with { Spec = Make.Spec("core", leased: false) });
+        _world.RunFor(2 * _world.LeaseTtlMs);
+
+        Assert.Equal(!hasRestarted, _world.Run(Core0)?.Run == run);
+    }
+
     [Fact]
     public void A_machine_that_was_paused_kills_the_instance_at_the_first_reply_of_the_leader()
     {

@@ -49,6 +49,7 @@ public sealed partial class AgentCore
             if (_instances.TryGetValue(instance, out var reconciled))
             {
                 RenewLease(reconciled);
+                LiftLease(RuntimeOf(instance));
                 ShortenLease(RuntimeOf(instance));
                 StopBeforeLeaseEnds(RuntimeOf(instance));
                 SyncStopPolicy(RuntimeOf(instance));
@@ -364,6 +365,27 @@ public sealed partial class AgentCore
                     RequestedLeaseEndMs = Math.Max(f.RequestedLeaseEndMs, lease.EndBootMs),
                 }
             );
+        }
+    }
+
+    /// <summary>
+    /// Keeps a process running after an update that ends automatic failover, because the leader no longer renews its lease.
+    /// The planner stops the instance before it turns failover on again.
+    /// </summary>
+    private void LiftLease(InstanceRuntime runtime)
+    {
+        // A lease that was granted since the daemon started shows that the assignment is not an outdated one from before it.
+        if (runtime is not { Assignment: { Wanted: true, Spec.IsLeased: false }, Lease: not null })
+        {
+            return;
+        }
+
+        var endMs = _nowMs + UnlimitedLeaseMs;
+        var expiring = runtime.Alive.Where(run => run.LeaseEndBootMs - _nowMs is > 0 and < UnlimitedLeaseMs / 2);
+        foreach (var run in expiring.Where(runtime.BelongsToAssignment))
+        {
+            _effects.Add(new AgentEffect.SetLease(run.Instance, run.Run, endMs));
+            Change(runtime.Instance, current => current.WithAlive(run with { LeaseEndBootMs = endMs }));
         }
     }
 
