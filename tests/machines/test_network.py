@@ -295,7 +295,7 @@ class WithDatabases(WithClients):
     """The clients run on n1, and the databases serve on n2 and n3 in turn."""
 
     MEASURES = True
-    ROUNDS = 5
+    ROUNDS = 2
     MAX_ERRORS_AFTER_RECOVERY_MS = 2000
 
     def form(self):

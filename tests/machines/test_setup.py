@@ -184,7 +184,8 @@ class UpgradingWithObstacles(FromLaptop):
         lab.until("all nodes are ready", lambda: {node["state"] for node in laptop.json("node", "list")["nodes"]} == {"ready"})
 
         self.assertEqual(2, len(laptop.json(*upgrade)["upgraded"]))
-        self.assertEqual([new] * 3, [machine.status()["version"] for machine in site.machines])
+        self.assertEqual([new] * 3, versions())
+        self.assertEqual([new.partition("-")[0]] * 3, [machine.status()["version"] for machine in site.machines])
         self.assertEqual({"upgraded": [], "snapshot": None}, laptop.json(*upgrade))
         self.assertIn("is older than", laptop.pryvd(*upgrade, "--package", lab.package("old"), code=1))
         self.assertEqual([lab.package("new").name], [file.name for file in laptop.home.glob(".config/pryvd/prod.packages/*")])

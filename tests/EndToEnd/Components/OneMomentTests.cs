@@ -17,14 +17,10 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
     private static readonly string Script = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
 
-    /// <summary>The path that must exist for each kind of program. SQLite is part of Python.</summary>
+    /// <summary>The path that must exist for each kind of program that the other tests of this class leave out.</summary>
     private static readonly (string Kind, string Needs)[] Kinds =
     [
-        ("sqlite-delete", Python),
-        ("sqlite-wal", Python),
         ("git", "/usr/bin/git"),
-        ("redis", "/usr/bin/redis-server"),
-        ("postgres", "/usr/lib/postgresql"),
         ("mariadb", "/usr/sbin/mariadbd"),
         ("lmdb", "/usr/lib/python3/dist-packages/lmdb"),
     ];
@@ -37,7 +33,7 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     [ResticFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
-    public Task S5_all_kinds_of_databases_are_backed_up_consistently_while_they_write() =>
+    public Task S5_other_kinds_of_databases_are_backed_up_consistently_while_they_write() =>
         BackUpDuringWritesAsync([.. Kinds.Where(item => Path.Exists(item.Needs)).Select(item => item.Kind)]);
 
     [ContainerFact]
@@ -77,14 +73,9 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
 
         // A busy machine needs more than the default pause to copy the last changes.
         (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
-
-        // PostgreSQL runs as another user.
-        File.SetUnixFileMode(Path.GetFullPath(Nodes[0].PathOf("..")), (UnixFileMode)0b111_001_001);
         foreach (var kind in kinds)
         {
-            await ApplyAsync(
-                $"component: {kind}\ncommand: [{Python}, {Script}, write, {kind}, .]\nstop: {{ grace: 100ms }}\n{(kind == "postgres" ? "user: nobody\n" : "")}"
-            );
+            await ApplyAsync($"component: {kind}\ncommand: [{Python}, {Script}, write, {kind}, .]\nstop: {{ grace: 100ms }}\n");
         }
 
         await BackUpAndVerifyAsync([.. kinds.Select(kind => (kind, kind))], "");

@@ -58,6 +58,8 @@ public sealed class Node : IDisposable
     /// <summary>True if the daemon exited unexpectedly.</summary>
     public bool HasCrashed => _process is { HasExited: true };
 
+    public int? ExitCode => HasCrashed ? _process!.ExitCode : null;
+
     public int ProcessId => Running.Id;
 
     public Pryv.V1.Cluster.ClusterClient Cluster => new(_channel);

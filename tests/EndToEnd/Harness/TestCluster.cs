@@ -162,7 +162,7 @@ public sealed class TestCluster : IDisposable
     /// <param name="afterNodes">Runs when the nodes have exited, and before their files are deleted.</param>
     public void Close(Action afterNodes)
     {
-        var crashed = _nodes.Where(n => n.HasCrashed).Select(n => n.Name).ToList();
+        var crashed = _nodes.Where(n => n.HasCrashed).Select(n => $"{n.Name} with code {n.ExitCode}").ToList();
         try
         {
             StopNodes();
