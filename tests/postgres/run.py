@@ -11,10 +11,11 @@ import backups
 import faults
 import large
 import operations
+import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-STEPS = {step.__name__: step for step in (*operations.ALL, *backups.ALL, *faults.ALL, *large.ALL)}
+STEPS = {step.__name__: step for step in (*operations.ALL, *backups.ALL, *faults.ALL, *large.ALL, *users.ALL)}
 
 
 def main() -> None:

@@ -17,7 +17,7 @@ DATABASE = """  {name}:
     volumes: ["{name}data:{volume}", "./schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro"]
     healthcheck: {{ test: [CMD, pg_isready, -h, 127.0.0.1], interval: 5s }}
     restart: always
-    x-pryvd: {{ {line} }}
+    x-pryvd: {{ {hooks}{line} }}
 """
 APPLICATION = """  migrate:
     image: localhost/client:1
@@ -39,7 +39,7 @@ class Shop:
         create_cluster(machines)
         image, volume = machines[0].import_postgres(programs[0])
         machines[0].import_image("localhost/client:1", "image.tar")
-        self.values = {"name": "db", "image": image, "volume": volume, "work_mem": "5MB", "line": ""}
+        self.values = {"name": "db", "image": image, "volume": volume, "work_mem": "5MB", "hooks": "", "line": ""}
         self.others = APPLICATION
         self.history = History(machines, self.host_of)
 

@@ -37,7 +37,7 @@ internal sealed partial class StateTransaction
         }
 
         var isServing =
-            State.Running.Assignments.ServingOf(instance) is { } assignment
+            State.Running.Assignments.ServingOf(UserStorage.DeletesIn(State, instance)) is { } assignment
             && State.Nodes.Find(assignment.Node) is { } node
             && RouteTable.IsServing(State, assignment, node);
         var tombstone = new UserTombstone(

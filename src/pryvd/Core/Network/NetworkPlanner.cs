@@ -283,7 +283,9 @@ public sealed class NetworkPlanner
             return found.Node.IsUnresponsive ? Readiness.Unconfirmed : Readiness.Healthy;
         }
 
-        return assignment.Wanted ? Readiness.Unhealthy : Readiness.Leaving;
+        // A restored database accepts connections before its hook has deleted the erased users.
+        var mayHaveErasedUsers = assignment.Spec.IsSeparatePart && assignment.Spec.Hooks.ContainsKey(HookNames.Delete);
+        return assignment.Wanted && !mayHaveErasedUsers ? Readiness.Unhealthy : Readiness.Leaving;
     }
 
     /// <summary>

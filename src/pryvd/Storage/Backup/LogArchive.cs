@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.Versioning;
+using System.Text;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 
@@ -8,6 +9,18 @@ namespace Pryvd.Backup;
 /// <summary>Stores and fetches the <see cref="ArchivedLog"/> snapshots of a repository.</summary>
 internal sealed class LogArchive(Repository repository)
 {
+    private const string ReplayTimeFile = $"{ReplicaFolders.State}/replay-until";
+    private const int MaxTimeBytes = 64;
+
+    /// <summary>Returns the time up to which a restored backup will replay the log, or null if it has none.</summary>
+    [SupportedOSPlatform("linux")]
+    public static DateTimeOffset? ReadReplayTime(string home) =>
+        File.Exists($"{home}/{ReplayTimeFile}")
+        && RegularFile.Read($"{home}/{ReplayTimeFile}", MaxTimeBytes) is { } text
+        && DateTimeOffset.TryParse(Encoding.UTF8.GetString(text), CultureInfo.InvariantCulture, out var until)
+            ? until
+            : null;
+
     /// <exception cref="ResticException">Not all files were stored.</exception>
     /// <param name="log">The snapshot to create, with the id of the previous one of its batch, or an empty id.</param>
     /// <returns>The id of the new snapshot.</returns>
@@ -75,7 +88,7 @@ internal sealed class LogArchive(Repository repository)
 
         DirectoryTree.Delete($"{state}/batch");
         await File.WriteAllTextAsync(
-            $"{state}/replay-until",
+            $"{home}/{ReplayTimeFile}",
             until.ToString("yyyy-MM-dd HH:mm:ss.fffzzz", CultureInfo.InvariantCulture),
             cancel
         );

@@ -47,9 +47,10 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
         var noun = backups.Count == 1 ? "backup" : "backups";
         var subject =
             backups[0].Subject == StoredBackup.ClusterSubject ? "the cluster's state, which has the name" : backups[0].Subject;
+        var log = backups.Exists(backup => backup.Series.Length > 0) ? ", and the archived WAL" : "";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{end?.ToUnixTimeMilliseconds() ?? 0} {backups.Count} {noun} of {subject}"
+            $"{end?.ToUnixTimeMilliseconds() ?? 0} {backups.Count} {noun} of {subject}{log}"
         );
     }
 }

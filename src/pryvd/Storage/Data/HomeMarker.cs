@@ -96,6 +96,10 @@ internal sealed partial record HomeMarker(
         init;
     }
 
+    /// <summary>The time up to which an archived log was replayed on a backup. The data is then newer than its marker.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? ReplayedUntil { get; init; }
+
     /// <summary>When an operator replaced the instance's data with this data. Null if the data was never replaced.</summary>
     public DateTimeOffset? ReplacedAt { get; init; }
 
@@ -174,10 +178,27 @@ internal sealed partial record HomeMarker(
         {
             Left = copied?.Left ?? "",
             Given = copied?.Given ?? "",
+            ReplayedUntil = copied?.ReplayedUntil,
             Released = copied?.Released,
             IsReturned = true,
             ReplacedAt = now,
         };
+
+    /// <summary>Passes on what a marker knows about removed users, when their data moves into another data folder.</summary>
+    public static void CopyUserPositions(string from, string to)
+    {
+        if (Read(from) is { } source && Read(to) is { } target)
+        {
+            var updated = target with
+            {
+                Left = source.Left,
+                Given = source.Given,
+                IsReturned = source.IsReturned || target.IsReturned,
+                ReplayedUntil = source.ReplayedUntil,
+            };
+            updated.Write(to);
+        }
+    }
 
     public static void Write(string folder, string clusterId, Assignment assignment, DateTimeOffset now) =>
         Create(clusterId, assignment, now).Write(folder);

@@ -98,5 +98,10 @@ internal sealed record HomeUsers(
 
     private bool WasCreatedLater(User current, UserTombstone removed) =>
         string.CompareOrdinal(current.CreatedAt, removed.RemovedAt) > 0
-        && string.CompareOrdinal(current.CreatedAt, Marker.Given) > 0;
+        && string.CompareOrdinal(current.CreatedAt, Marker.Given) > 0
+        && !IsDeletionReplayed(removed);
+
+    /// <summary>Whether the replayed log has deleted the user, so that any data under the name is that of a later user.</summary>
+    private bool IsDeletionReplayed(UserTombstone removed) =>
+        !removed.IsDeletionPending && removed.TimeMs <= Marker.ReplayedUntil?.ToUnixTimeMilliseconds();
 }

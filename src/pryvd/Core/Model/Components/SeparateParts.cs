@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
+
 namespace Pryvd.Model.Components;
 
 /// <summary>
 /// Gives a part with <c>replicas</c> instances of its own. A file lists all parts together. The stored spec has such a part, with
-/// its ports and routes, under <see cref="ComponentSpec.Separate"/>, and a generated component such as <c>shop.db</c> runs it.
+/// its ports, routes and hooks, under <see cref="ComponentSpec.Separate"/>, and a generated component such as <c>shop.db</c> runs it.
 /// The part stays separate when <c>replicas</c> is removed or rolled back, because the generated component has its data.
 /// </summary>
 public static class SeparateParts
@@ -21,6 +23,7 @@ public static class SeparateParts
         }
 
         var rest = Select(whole, [.. whole.Parts.Where(part => !isSeparate(part))]);
+        rest = rest with { Hooks = whole.Hooks.Except(separate.SelectMany(item => item.Hooks)).ToDictionary() };
         return WithParts(whole, [rest]) with { Separate = separate, Count = rest.Parts.Count == 0 ? 0 : whole.Count };
     }
 
@@ -101,6 +104,7 @@ public static class SeparateParts
             Parts = parts,
             Ports = ports,
             Routes = [.. whole.Routes.Where(route => ports.Exists(port => port.Name == route.Port))],
+            Hooks = whole.Hooks.Where(hook => parts.Exists(part => part.Name == hook.Value.Part)).ToDictionary(),
         };
     }
 
@@ -112,6 +116,7 @@ public static class SeparateParts
             Parts = parts,
             Ports = [.. groups.SelectMany(group => group.Ports)],
             Routes = [.. groups.SelectMany(group => group.Routes)],
+            Hooks = groups.SelectMany(group => group.Hooks).ToImmutableSortedDictionary(StringComparer.Ordinal),
             Resources = spec.Resources == Resources.Sum(spec.Parts) ? Resources.Sum(parts) : spec.Resources,
         };
     }

@@ -39,14 +39,9 @@ public static partial class SpecRules
             return "it needs a network of its own, without a fixed address";
         }
 
-        if (spec.Hooks.Values.Any(hook => hook.Part == part.Name))
+        if (FindUnsupportedHook(spec, part) is { } hookError)
         {
-            return "pryvd provides its hooks; move your hooks to another service";
-        }
-
-        if (spec.Hooks.ContainsKey(HookNames.Delete))
-        {
-            return $"{spec.Name} has a '{HookNames.Delete}' hook, and erasing a user would not cover the copies of the database";
+            return hookError;
         }
 
         if (spec.EffectiveUpdatePolicy.RollsBackData)
@@ -64,5 +59,28 @@ public static partial class SpecRules
             other.Name != part.Name && other.Folders.Values.Any(folder => own.Contains(folder.Split('/')[0]))
         );
         return sharing is null ? null : $"it shares a volume with {sharing.Name}, which may run on another node";
+    }
+
+    private static string? FindUnsupportedHook(ComponentSpec spec, ComponentSpec part)
+    {
+        if (spec.Hooks.FirstOrDefault(hook => hook.Value.Part == part.Name && hook.Key != HookNames.Delete).Key is { } name)
+        {
+            return $"its only own hook may be '{HookNames.Delete}'; move '{name}' to another service";
+        }
+
+        if (spec.Hooks.GetValueOrDefault(HookNames.Delete) is not { } delete)
+        {
+            return null;
+        }
+
+        if (delete.Part != part.Name)
+        {
+            return $"after a restore, it must delete erased users before {delete.Part} can connect; move the hook "
+                + $"'{HookNames.Delete}' to {part.Name}";
+        }
+
+        return spec.Hooks.ContainsKey(HookNames.Import)
+            ? $"a failed restore of a single user could not be undone; remove the hook '{HookNames.Import}'"
+            : null;
     }
 }

@@ -23,6 +23,9 @@ public static class PostgresReplicas
     private const int ReadableMode = 0b110_100_100;
     private const int MinStopGraceMs = 30_000;
 
+    /// <summary>The environment variable with which the commits of a hook do not wait for a follower.</summary>
+    public static (string Name, string Value) LocalCommits => ("PGOPTIONS", "-c synchronous_commit=local");
+
     public static string? FindObstacle(ComponentSpec part)
     {
         if (part.Image is null || !PostgresImage.DataMountsOf(part).Any())
@@ -42,7 +45,7 @@ public static class PostgresReplicas
     public static ComponentSpec Derive(ComponentSpec owner, ComponentSpec separate)
     {
         var part = separate.Parts[0];
-        var hooks = new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
+        var hooks = Sorted(separate.Hooks);
         foreach (
             var hook in new[]
             {
@@ -91,7 +94,7 @@ public static class PostgresReplicas
     {
         if (spec.IsSeparatePart)
         {
-            return spec with { Owner = "", Replicas = 1, Hooks = Sorted<HookSpec>([]) };
+            return spec with { Owner = "", Replicas = 1, Hooks = Sorted(spec.Hooks.Where(hook => hook.Key == HookNames.Delete)) };
         }
 
         var whole = SeparateParts.Join(spec);

@@ -120,7 +120,8 @@ public static class UserEraseJob
                 RemovesUser = true,
             },
         ];
-        var (assignment, nextIndex) = (input.State.Running.Assignments.ServingOf(instances[index]), index + 1);
+        var deleting = UserStorage.DeletesIn(input.State, instances[index]);
+        var (assignment, nextIndex) = (input.State.Running.Assignments.ServingOf(deleting), index + 1);
         if (assignment is null || OtherJobOn(input.State, UserEvent.CopyOf(instances[index], KeyOf(job)), job.Id) is not null)
         {
             return StepResult.Wait(job.Message) with { Job = job.With(InstanceIndex, nextIndex), Users = removal };
@@ -140,7 +141,15 @@ public static class UserEraseJob
             };
         }
 
-        var result = UserSteps.RunRequired(job, input, HookNames.Delete, instances[index]);
+        if (
+            !assignment.Spec.Hooks.ContainsKey(HookNames.Delete)
+            && input.State.Running.Components[deleting.Component].Spec.Hooks.ContainsKey(HookNames.Delete)
+        )
+        {
+            return StepResult.Wait($"waiting until {assignment.Instance} is updated to the version with the hook");
+        }
+
+        var result = UserSteps.RunRequired(job, input, HookNames.Delete, deleting);
         return result.Outcome switch
         {
             StepOutcome.Done => StepResult.Wait($"deleted the data of {job.Get(UserText)} in {assignment.Instance}") with
@@ -183,7 +192,7 @@ public static class UserEraseJob
             {
                 Node = input.Leader,
                 Action = JobWork.UserForget,
-                Command = string.Join(' ', job.Get(InstanceIds)),
+                Command = InstancesWithData(job, input),
             },
             $"the backups of {job.Get(UserText)}",
             TimeSpan.MaxValue
@@ -249,7 +258,7 @@ public static class UserEraseJob
             {
                 Node = node.Id,
                 Action = JobWork.UserRemains,
-                Command = string.Join(' ', job.Get(InstanceIds)),
+                Command = InstancesWithData(job, input),
             },
             "the cleanup of data copies",
             TimeSpan.MaxValue
@@ -383,6 +392,9 @@ public static class UserEraseJob
     /// </summary>
     private static bool IsServing(StepInput input, Assignment assignment) =>
         input.State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(input.State, assignment, node);
+
+    private static string InstancesWithData(Job job, StepInput input) =>
+        string.Join(' ', job.Get(InstanceIds).SelectMany(home => UserStorage.InstancesOf(input.State, home)).Distinct());
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 

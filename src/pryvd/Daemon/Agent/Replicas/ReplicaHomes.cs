@@ -3,6 +3,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Runner;
+using Pryvd.Backup;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -46,6 +47,10 @@ internal sealed class ReplicaHomes(AgentContext context)
         {
             File.Delete($"{copy}/{ReplicaFolders.State}/started");
             File.Delete($"{copy}/{ReplicaFolders.ReplaceRequest}");
+            if (LogArchive.ReadReplayTime(copy) is { } until && HomeMarker.Read(copy) is { } marker)
+            {
+                (marker with { ReplayedUntil = until }).Write(copy);
+            }
         }
     }
 
@@ -68,6 +73,7 @@ internal sealed class ReplicaHomes(AgentContext context)
     /// <summary>Moves the folders of a separate part into the data folder of a clone, which runs all parts together.</summary>
     public static async Task MergeAsync(string copy, string home)
     {
+        HomeMarker.CopyUserPositions(copy, home);
         foreach (
             var name in Directory
                 .GetFileSystemEntries(copy)
@@ -132,6 +138,7 @@ internal sealed class ReplicaHomes(AgentContext context)
             return;
         }
 
+        HomeMarker.CopyUserPositions(Paths.Home(owner), Paths.Home(replica.Instance));
         foreach (var folder in part.Folders.Values.Select(name => name.Split('/')[0]).Distinct())
         {
             var (from, to) = ($"{Paths.Home(owner)}/{folder}", $"{Paths.Home(replica.Instance)}/{folder}");

@@ -387,11 +387,12 @@ internal sealed class EffectRunner : IAsyncDisposable
     private async Task PrepareFolderAsync(Assignment assignment)
     {
         var result = CreateFolder(assignment);
-        if (result is AgentEvent.FolderCreated && assignment.Parent is { Spec.IsSeparatePart: true } replica)
+        if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.IsSeparatePart: true } replica)
         {
             try
             {
                 await new ReplicaHomes(_context).PrepareAsync(replica, _stop);
+                result = created with { HasRemovedUsers = _removedUsers.MustDeleteBeforeServing(assignment) };
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
             {

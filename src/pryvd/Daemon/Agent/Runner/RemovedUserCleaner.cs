@@ -3,6 +3,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Postgres;
 using Pryvd.Model.Rows;
 using Pryvd.Model.Users;
 using Pryvd.Store;
@@ -242,7 +243,7 @@ internal sealed class RemovedUserCleaner(
         HomeMarker.Create(State.Cluster!.Id, assignment, time) with
         {
             Left = store
-                .Users.Removed(assignment.Instance.First, "")
+                .Users.Removed(UserStorage.HomeOf(State, assignment.Instance), "")
                 .LastOrDefault(user => user.TimeMs <= time.ToUnixTimeMilliseconds())
                 ?.RemovedAt
                 ?? "",
@@ -328,6 +329,12 @@ internal sealed class RemovedUserCleaner(
             return null;
         }
 
+        // Followers may be waiting for this primary to become healthy. One that lacks the deletion repeats it if it is promoted.
+        if ((assignment.Parent ?? assignment).Spec.IsSynchronous)
+        {
+            variables[PostgresReplicas.LocalCommits.Name] = PostgresReplicas.LocalCommits.Value;
+        }
+
         if (homeUsers.IsNameReused(user))
         {
             logger.LogWarning(
@@ -387,10 +394,10 @@ internal sealed class RemovedUserCleaner(
     {
         // A clone starts with a copy of another instance's data, and no job deletes removed users from it. So treat it like
         // restored data, and check it against the users of the original instance.
-        var (users, first) = (store.Users, Clones.OriginOf(State, instance).First);
+        var (users, first) = (store.Users, UserStorage.HomeOf(State, instance));
         return new HomeUsers(
-            first == instance.First ? marker : marker with { IsReturned = true },
-            users.Removed(first, marker.Left),
+            Clones.OriginOf(State, instance) == instance ? marker : marker with { IsReturned = true },
+            UserStorage.IsElsewhere(State, instance) ? [] : users.Removed(first, marker.Left),
             key => users.Get(first.Component, key),
             key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null
         );

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Users;
 using Pryvd.Rpc;
 using Pryvd.Store;
 using Job = Pryvd.Model.Jobs.Job;
@@ -43,8 +44,7 @@ internal static class UserEraseRequest
             );
         }
 
-        return
-            state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
+        return state.Running.Components.GetValueOrDefault(component) is { } found && !UserStorage.HasDeleteHook(found.Spec)
             ? throw Errors.Conflict(
                 $"{component} has no '{HookNames.Delete}' hook, so the cluster cannot delete a single user's data. "
                     + $"Delete the data in the component yourself, and then run 'pryvd user remove {name.Text}'."

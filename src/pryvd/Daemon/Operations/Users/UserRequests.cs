@@ -25,7 +25,9 @@ internal static class UserRequests
         }
 
         var all = state
-            .Running.Components.Values.Where(component => !component.Deleting && !NamespaceName.IsQualified(component.Name))
+            .Running.Components.Values.Where(component =>
+                component is { Deleting: false, Spec.IsSeparatePart: false } && !NamespaceName.IsQualified(component.Name)
+            )
             .Select(component => component.Name)
             .ToList();
         var withUsers = all.Where(component =>
@@ -109,7 +111,7 @@ internal static class UserRequests
     {
         if (
             !state.Running.Components.TryGetValue(command.Component, out var component)
-            || !component.Spec.Hooks.ContainsKey(HookNames.Delete)
+            || !UserStorage.HasDeleteHook(component.Spec)
         )
         {
             return;
@@ -124,10 +126,12 @@ internal static class UserRequests
                 )
         )
         {
+            var deleting = UserStorage.DeletesIn(state, group.Key);
+
             // Skip an instance whose data is lost, because there is nothing to delete. If the data is restored later, the
             // restored data is checked for removed users.
             if (
-                state.Running.Assignments.ServingOf(group.Key) is { } assignment
+                state.Running.Assignments.ServingOf(deleting) is { } assignment
                 && (
                     (state.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(state, assignment, node))
                     || state.Running.StatusOf(assignment)?.State == InstanceState.DataLost
@@ -150,10 +154,10 @@ internal static class UserRequests
             )
             {
                 throw Errors.Conflict(
-                    $"No users were added, because {group.Key} is not running and may still have data of the removed "
+                    $"No users were added, because {deleting} is not running and may still have data of the removed "
                         + $"user {due.Name}. At its next start, the instance deletes all data under that user name. If you "
-                        + $"need that data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. "
-                        + $"Then start {group.Key}, and add {due.Name} when it is healthy."
+                        + $"need that data, copy it first from {LostHome.Homes}{deleting} in the data folder of its node. "
+                        + $"Then start {deleting}, and add {due.Name} when it is healthy."
                 );
             }
         }

@@ -3,6 +3,7 @@ using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Users;
 
 namespace Pryvd.Operations.Work;
 
@@ -50,7 +51,11 @@ internal sealed class RemovedUserCleanup(AgentContext context)
         )
         {
             var error = IsPrimaryOrFollowsServingPrimary(state, assignment)
-                ? await TryAsync(assignment, state.UserCounts.GetValueOrDefault(assignment.Instance.First), cancel)
+                ? await TryAsync(
+                    assignment,
+                    state.UserCounts.GetValueOrDefault(UserStorage.HomeOf(state, assignment.Instance)),
+                    cancel
+                )
                 : null;
             isDone &= error is "";
             if (error is { Length: > 0 } && _lastErrors.GetValueOrDefault(assignment.Instance) != error)
