@@ -1,3 +1,5 @@
+using Pryv.Consensus;
+using Pryv.Consensus.Core;
 using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
 using Pryvd.Tests.Api;
@@ -93,6 +95,28 @@ public sealed class LeaderOutageTests
         );
     }
 
+    [Theory]
+    [InlineData(7, 2, true)]
+    [InlineData(8, 2, false)]
+    [InlineData(7, 3, false)]
+    public void The_second_leader_reports_a_power_failure_if_the_first_one_won_without_newer_entries(
+        long candidateIndex,
+        ulong winner,
+        bool isReported
+    )
+    {
+        var (self, term, last) = (new MemberId(1), new Term(2), new LogIndex(7));
+        var member = new LeaderAbsence(_clock, beforeStartMs: NowMs - 3_600_000);
+        var position = new LogPosition { Index = new LogIndex(candidateIndex) };
+        member.OnMessage(new Message.Vote(new MemberId(2), self, term, position, Transfer: false), last);
+        member.OnMessage(new Message.Append(new MemberId(winner), self, term, position, last, []), last);
+        member.OnLeaderHeard();
+
+        member.OnRoleChanged(leads: true);
+
+        Assert.Equal(isReported, member.FindOutage(NowMs) is { IncludesRestart: true });
+    }
+
     [Fact]
     public void The_time_before_the_start_is_not_reported_again_at_a_later_election()
     {
@@ -100,6 +124,7 @@ public sealed class LeaderOutageTests
         member.OnRoleChanged(leads: true);
         Assert.True(member.FindOutage(NowMs)?.IncludesRestart);
 
+        _clock.Passed += TimeSpan.FromMinutes(1);
         member.OnRoleChanged(leads: false);
         member.OnRoleChanged(leads: true);
         Assert.Null(member.FindOutage(NowMs));

@@ -1,8 +1,10 @@
+using System.Buffers;
 using System.Threading.Channels;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pryv.Consensus;
 using Pryv.Consensus.Core;
+using Pryv.Consensus.Wire;
 using Pryv.Internal.V1;
 using Pryvd.Peers;
 using Pryvd.Peers.Links;
@@ -86,6 +88,27 @@ public sealed class PeerLinkTests
         }
     }
 
+    [Fact]
+    public async Task A_member_that_returns_gets_no_message_from_the_start_of_its_outage()
+    {
+        var (clock, stream, attempts) = (new ShiftedClock(), new SilentStream(), 0);
+        Task<OpenLink> DialAsync(CancellationToken cancel)
+        {
+            clock.Passed += TimeSpan.FromMinutes(1);
+            return ++attempts == 1 ? throw new IOException("refused") : Task.FromResult(new OpenLink(stream, default));
+        }
+
+        await using var link = NewLink(DialAsync, clock);
+        link.Send(SomeMessage);
+        await Within.UntilAsync(() => link.IsOpen);
+        var current = new Message.TimeoutNow(new MemberId(1), new MemberId(2), new Term(2));
+        link.Send(current);
+
+        var expected = new ArrayBufferWriter<byte>();
+        LinkRecords.Write(expected, MessageCodec.Encode(current, new BatchBuffer().Next()).Span);
+        Assert.Equal(expected.WrittenMemory.ToArray(), await stream.Written.WaitAsync(TestTimeout));
+    }
+
     private static Message SomeMessage { get; } = new Message.TimeoutNow(new MemberId(1), new MemberId(2), new Term(1));
 
     private static PeerLink NewLink(Func<CancellationToken, Task<OpenLink>> dial, TimeProvider clock) =>
@@ -94,17 +117,17 @@ public sealed class PeerLinkTests
     /// <summary>A connection that accepts all writes and never responds.</summary>
     private sealed class SilentStream : MemoryStream
     {
-        private readonly TaskCompletionSource _messages = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<byte[]> _messages = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _writes;
 
         /// <summary>Completes when the first message after the opening has been written.</summary>
-        public Task Written => _messages.Task;
+        public Task<byte[]> Written => _messages.Task;
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
             if (++_writes == 2)
             {
-                _messages.TrySetResult();
+                _messages.TrySetResult(buffer.ToArray());
             }
 
             return ValueTask.CompletedTask;

@@ -1,3 +1,5 @@
+using Pryv.Consensus;
+using Pryv.Consensus.Core;
 using Pryvd.Model.Alerts;
 
 namespace Pryvd.Sessions;
@@ -24,6 +26,12 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
     private readonly Lock _lock = new();
     private long _lastSeenAt = clock.GetTimestamp();
     private bool _hasSeenLeader;
+
+    /// <summary>The last candidate before the first leader, if it had no entries that this member lacks.</summary>
+    private Message.Vote? _candidate;
+
+    /// <summary>When the first leader was elected, if the cluster had none while this member was down.</summary>
+    private long? _firstElectionAt;
 
     /// <summary>The last period without a leader that ended with the election of another node.</summary>
     private Absence? _followed;
@@ -59,6 +67,31 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
         }
     }
 
+    /// <summary>Observes the first election, because its winner may lose the leadership before it records the outage.</summary>
+    /// <param name="last">The last index of this member's log.</param>
+    public void OnMessage(Message message, LogIndex last)
+    {
+        lock (_lock)
+        {
+            if (_hasSeenLeader)
+            {
+                return;
+            }
+
+            if (message is Message.Vote vote && vote.Last.Index <= last)
+            {
+                _candidate = vote;
+            }
+            else if (
+                message is Message.Append or Message.Heartbeat
+                && (message.From, message.Term) == (_candidate?.From, _candidate?.Term)
+            )
+            {
+                _firstElectionAt = clock.GetTimestamp();
+            }
+        }
+    }
+
     public void OnLeaderHeard()
     {
         lock (_lock)
@@ -79,6 +112,7 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
             if (leads)
             {
                 _led ??= new Absence(clock.GetElapsedTime(_lastSeenAt), clock.GetTimestamp());
+                _firstElectionAt = _hasSeenLeader ? _firstElectionAt : _led.EndedAt;
             }
             else if (_led is not null)
             {
@@ -119,9 +153,13 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
             // A member that wins its first election had no leader in the meantime either. Any leader would have recorded that the
             // member is unreachable, and a member that lacks a committed entry cannot be elected.
             var endedMs = nowMs - (long)clock.GetElapsedTime(own.EndedAt).TotalMilliseconds;
-            if (!_hasSeenLeader && endedMs - beforeStartMs >= (MinDuration + LastLeaderFile.Interval).TotalMilliseconds)
+            if (_firstElectionAt is { } first && clock.GetElapsedTime(first, own.EndedAt) < MinDuration)
             {
-                return new LeaderOutage(beforeStartMs.GetValueOrDefault(), endedMs, IncludesRestart: true);
+                var firstMs = nowMs - (long)clock.GetElapsedTime(first).TotalMilliseconds;
+                if (firstMs - beforeStartMs >= (MinDuration + LastLeaderFile.Interval).TotalMilliseconds)
+                {
+                    return new LeaderOutage(beforeStartMs.GetValueOrDefault(), firstMs, IncludesRestart: true);
+                }
             }
 
             if (own.Duration < MinDuration || (!_hasSeenLeader && IsRecent(own)))

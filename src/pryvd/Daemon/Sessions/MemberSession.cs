@@ -196,6 +196,7 @@ public sealed class MemberSession : ClusterSession
     /// <summary>Handles a message from a peer. <paramref name="fromNode"/> is the node named in the peer's certificate.</summary>
     public void Receive(Message message, string fromNode)
     {
+        Absence.OnMessage(message, Runner.Status.Last.Index);
         if (CommitIndexFrom(message) is { } commit && message.Term >= Runner.Status.Term)
         {
             var now = Stopwatch.GetTimestamp();

@@ -23,6 +23,11 @@ internal sealed class PeerLink : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>
+    /// How long messages wait for an unreachable member. An old heartbeat would make it follow a leader that no longer leads.
+    /// </summary>
+    private static readonly TimeSpan MaxQueueTime = TimeSpan.FromSeconds(1);
+
     private readonly Channel<Message> _queue;
     private readonly Func<CancellationToken, Task<OpenLink>> _dial;
     private readonly Func<OpenLink, LinkOpening> _opening;
@@ -37,6 +42,9 @@ internal sealed class PeerLink : IAsyncDisposable
     private volatile TaskCompletionSource _peerConnected = NewSignal();
     private volatile Connection? _connection;
     private volatile bool _wasStable;
+
+    /// <summary>When the current series of connection attempts began, or null if the last attempt succeeded.</summary>
+    private long? _dialingSince;
 
     public PeerLink(
         string node,
@@ -118,6 +126,7 @@ internal sealed class PeerLink : IAsyncDisposable
             catch (Exception failure)
             {
                 Report(failure);
+                DropOldMessages();
             }
 
             (backoff, _wasStable) = (_wasStable ? InitialBackoff : backoff, false);
@@ -130,12 +139,31 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
-    private async Task WaitForMessageAsync() => await _queue.Reader.WaitToReadAsync(_stop.Token);
+    private async Task WaitForMessageAsync()
+    {
+        if (_dialingSince is null)
+        {
+            await _queue.Reader.WaitToReadAsync(_stop.Token);
+            _dialingSince = _clock.GetTimestamp();
+        }
+    }
+
+    private void DropOldMessages()
+    {
+        if (_dialingSince is { } since && _clock.GetElapsedTime(since) > MaxQueueTime)
+        {
+            for (var count = _queue.Reader.Count; count > 0; count--)
+            {
+                _queue.Reader.TryRead(out _);
+            }
+        }
+    }
 
     /// <summary>Sends queued messages until the connection breaks or the peer rejects the connection.</summary>
     private async Task StreamAsync()
     {
         var link = await _dial(_stop.Token);
+        _dialingSince = null;
         await using var stream = link.Stream;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, link.Superseded);
         var connection = new Connection(
