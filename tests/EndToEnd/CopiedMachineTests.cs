@@ -314,6 +314,13 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     /// <summary>Copies the node's disk as it is now, without the guard's runtime files.</summary>
     internal static async Task CopyAsync(Node from, Node to)
     {
+        // A disk image has the log and the state of the same moment.
+        var isRunning = from.IsRunning;
+        if (isRunning)
+        {
+            from.Pause();
+        }
+
         using var copy = Process.Start(
             "/bin/sh",
             [
@@ -325,6 +332,11 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
             ]
         );
         await copy.WaitForExitAsync();
+        if (isRunning)
+        {
+            from.Resume();
+        }
+
         Assert.Equal(0, copy.ExitCode);
     }
 

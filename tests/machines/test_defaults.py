@@ -87,6 +87,8 @@ class InTheCloud(Rented):
     def put_behind_nat(self, machines: list[lab.Machine]) -> None:
         """The machines reach each other only at public addresses, which the lab's switch translates."""
         route = """sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.br0.send_redirects=0
+            # Otherwise translated packets are bridged instead of routed, and the isolation of the ports drops them.
+            sysctl -eqw net.bridge.bridge-nf-call-iptables=0
             ip route add 203.0.113.0/24 dev br0; nft -f -"""
         subprocess.run(["nsenter", f"--net=/run/netns/{self.site.prefix}-sw", "sh", "-ec", route], input=NAT, text=True, check=True)
         self.provider.separate(machines)

@@ -72,7 +72,9 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         var (hook, from) = (HookOf[step], await HomeAsync(user));
         var to = from == "core/0" ? "core/1" : "core/0";
         await File.WriteAllTextAsync($"{BlockFile}-{hook}", "");
-        (await Nodes.Running.First().Cli("user", "move", user, "--to", to, "--keep", "1ms", "--detach")).Ok();
+        await Until.Holds("both instances have recovered from the previous fault, and the move starts", async () =>
+            (await Nodes.Running.First().Cli("user", "move", user, "--to", to, "--keep", "1ms", "--detach")).ExitCode == 0
+        );
         await Until.Holds(
             $"the job is at {step}",
             async () => (await JobAsync()).GetProperty("step").GetString() == step && File.Exists($"{BlockFile}-{hook}-reached"),

@@ -27,7 +27,12 @@ public sealed class LabDisk : IDisposable
         }
 
         string[] files = inodes > 0 ? ["-N", Text(inodes)] : [];
-        string[] options = fileSystem == "ext4" ? ["-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", .. files] : [];
+
+        // Small disks would get blocks of 1 KiB. On those, SQLite dies of SIGBUS if its shared memory grows while they are full.
+        string[] options =
+            fileSystem == "ext4"
+                ? ["-b", "4096", "-J", "size=4", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", .. files]
+                : [];
         Shell.Run($"mkfs.{fileSystem}", ["-q", .. options, Image]);
         PlugIn();
     }
