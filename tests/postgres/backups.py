@@ -28,6 +28,14 @@ def verify_backup(shop: Shop) -> None:
     shop.any.pryvd("backup", "verify", "shop")
 
 
+def archive_without_padding(shop: Shop) -> None:
+    """A padded segment would delay commits until the followers have received it."""
+    position = "select pg_current_wal_lsn() - '0/0'"
+    [(before,)], started = shop.query(position), time.time()
+    until("two uploads", lambda: newest(shop, "archive") > started + 31)
+    assert shop.query(position)[0][0] - before < 8 << 20
+
+
 def make_mistake(shop: Shop, statement: str) -> tuple[str, int]:
     """Returns the second before the mistake, and the number of orders at that time."""
     shop.history.writing.clear()
@@ -85,4 +93,4 @@ def tablespace(shop: Shop) -> None:
     assert refusal.returncode and "tablespaces are not supported" in refusal.stdout + refusal.stderr, refusal
 
 
-ALL = [set_up_backups, verify_backup, restore_to_second, clone_to_second, tablespace, rehearse, lose_repository]
+ALL = [set_up_backups, verify_backup, archive_without_padding, restore_to_second, clone_to_second, tablespace, rehearse, lose_repository]

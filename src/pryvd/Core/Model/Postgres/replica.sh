@@ -11,6 +11,7 @@ state=$REPLICA_STATE
 run=$REPLICA_RUN
 stall_seconds=30
 follower_wait_seconds=10
+page_bytes=8192
 own_settings='^(primary_conninfo|primary_slot_name|synchronous_standby_names) '
 
 log() { echo "pryvd: $*" >&2; }
@@ -225,32 +226,70 @@ backup() {
 
 # Makes all commits so far appear in the archive folder.
 archive() {
-    local segment attempt
+    local answer file deadline=$((SECONDS + 30))
     [[ $(sql 'show archive_command') == *' spool '* ]] || fail 'the configuration sets its own archive_mode or archive_command'
     # Recovery to a time needs a commit after that time.
-    segment=$(sql "select pg_logical_emit_message(true, 'pryvd', '') \\g /dev/null
-        select pg_walfile_name(pg_switch_wal() - 1)")
-    for ((attempt = 0; attempt < 300; attempt++)); do
-        [[ ! -e $REPLICA_ARCHIVE/$segment.gz ]] || return 0
-        sleep 0.1
+    answer=$(sql "select pg_logical_emit_message(true, 'pryvd', '') \\g /dev/null
+        select file_name, file_offset + 1 from pg_walfile_name_offset(pg_current_wal_flush_lsn() - 1)")
+    spool_unfinished "${answer%|*}" "${answer#*|}"
+    for file in "$PGDATA"/pg_wal/archive_status/*.ready; do
+        while [[ -e $file ]]; do
+            ((SECONDS < deadline)) || fail "PostgreSQL has not archived $(basename "$file" .ready)"
+            sleep 0.1
+        done
     done
-    fail "PostgreSQL has not archived $segment"
 }
 
-# PostgreSQL's archive_command. If the daemon does not collect the files, they are dropped before they fill the disk.
-spool() {
-    [[ -e $REPLICA_ARCHIVE/.enabled ]] || return 0
+# If the daemon does not collect the files, new ones are dropped before they fill the disk.
+may_spool() {
+    [[ -e $REPLICA_ARCHIVE/.enabled ]] || return 1
     if (($(du -sk "$REPLICA_ARCHIVE" | cut -f 1) * 4096 > $(stat -f -c '%a * %S' "$REPLICA_ARCHIVE"))); then
-        touch "$REPLICA_ARCHIVE/.gap" || true
-        return 0
+        touch "$REPLICA_ARCHIVE/.gap"
+        return 1
     fi
+}
+
+finish_spooled() {
+    sync "$REPLICA_ARCHIVE/$1"
+    mv "$REPLICA_ARCHIVE/$1" "$REPLICA_ARCHIVE/$2"
+    sync "$REPLICA_ARCHIVE"
+}
+
+# PostgreSQL's archive_command.
+spool() {
+    may_spool || return 0
     # A shutdown waits for the last files, so they are not compressed.
     local file=$2.gz filter=(gzip -1)
     ! grep -q ^stopping "$PGDATA/postmaster.pid" || file=$2.raw filter=(cat)
     "${filter[@]}" < "$1" > "$REPLICA_ARCHIVE/.partial"
-    sync "$REPLICA_ARCHIVE/.partial"
-    mv "$REPLICA_ARCHIVE/.partial" "$REPLICA_ARCHIVE/$file"
-    sync "$REPLICA_ARCHIVE"
+    finish_spooled .partial "$file"
+}
+
+# Saves the new bytes of the segment that is being written as SEGMENT-END-FIRSTPAGE.gz. The names sort in the order of writing.
+spool_unfinished() {
+    local segment=$1 end=$2 saved=0 page pieces=("$REPLICA_ARCHIVE/$1"-*.gz)
+    may_spool || return 0
+    ((${#pieces[@]} == 0)) || IFS=- read -r _ saved _ <<< "${pieces[-1]##*/}"
+    page=$((10#$saved / page_bytes))
+    head -c "$end" "$PGDATA/pg_wal/$segment" | tail -c +$((page * page_bytes + 1)) | gzip -1 > "$REPLICA_ARCHIVE/.piece"
+    finish_spooled .piece "$(printf '%s-%010d-%d.gz' "$segment" "$end" $page)"
+}
+
+# PostgreSQL's restore_command.
+unspool() {
+    local file=$state/replay/$1 piece page pieces=("$state/replay/$1"-*.gz)
+    if [[ -e $file.gz ]]; then
+        gzip -dc "$file.gz" > "$2"
+    elif [[ -e $file.raw ]]; then
+        cp "$file.raw" "$2"
+    else
+        ((${#pieces[@]} > 0)) || exit 1
+        head -c "$(control 'Bytes per WAL segment')" /dev/zero > "$2"
+        for piece in "${pieces[@]}"; do
+            page=${piece##*-}
+            gzip -dc "$piece" | dd of="$2" bs=$page_bytes seek="${page%.gz}" conv=notrunc status=none
+        done
+    fi
 }
 
 # ---- Before the server starts
@@ -334,8 +373,7 @@ replay() {
     local server recovery=(-c hot_standby=off -c listen_addresses= -c archive_mode=off -c recovery_target_action=promote)
     recovery+=(-c "recovery_target_time=$(< "$state/replay-until")")
     [[ ! -e $PGDATA/backup_label ]] || touch "$PGDATA/recovery.signal"
-    postgres "${options[@]}" "${recovery[@]}" \
-        -c "restore_command=f=$state/replay/%f; if test -e \$f.gz; then gzip -dc \$f.gz > %p; else cp \$f.raw %p; fi" &
+    postgres "${options[@]}" "${recovery[@]}" -c "restore_command=bash $0 unspool %f %p" &
     server=$!
     until is_accepting $server; do
         kill -0 $server 2> /dev/null || fail 'the archived WAL could not be replayed up to the requested time'
@@ -567,6 +605,6 @@ promote)
     maintain_slots
     promote
     ;;
-start | prepare | watch | check | backup | archive | spool) "$action" "$@" ;;
+start | prepare | watch | check | backup | archive | spool | unspool) "$action" "$@" ;;
 *) fail "unknown action $action" ;;
 esac
