@@ -36,6 +36,11 @@ def archive_without_padding(shop: Shop) -> None:
     assert shop.query(position)[0][0] - before < 8 << 20
 
 
+def fill_segments(shop: Shop) -> None:
+    """A later restore then needs whole segments as well as an unfinished one."""
+    shop.query("select pg_logical_emit_message(true, 'test', repeat('x', 1 << 20)) from generate_series(1, 40)")
+
+
 def make_mistake(shop: Shop, statement: str) -> tuple[str, int]:
     """Returns the second before the mistake, and the number of orders at that time."""
     shop.history.writing.clear()
@@ -93,4 +98,5 @@ def tablespace(shop: Shop) -> None:
     assert refusal.returncode and "tablespaces are not supported" in refusal.stdout + refusal.stderr, refusal
 
 
-ALL = [set_up_backups, verify_backup, archive_without_padding, restore_to_second, clone_to_second, tablespace, rehearse, lose_repository]
+ALL = [set_up_backups, verify_backup, archive_without_padding, fill_segments, restore_to_second, clone_to_second,
+       tablespace, rehearse, lose_repository]
