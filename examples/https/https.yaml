@@ -479,8 +479,14 @@ files:
             break
           fi
         done
+        # While the certificate changes, the previous one serves each name that the old or the new one lacks.
+        kept=
+        for host in $all; do
+          if covers "$current" "$host" && covers "$new" "$host"; then continue; fi
+          if covers "$previous" "$host"; then kept="$kept $host"; fi
+        done
+        store https.previous.hosts "${kept# }"
         cp "$new" "$current"
-        report
         pryvd var set --secret "https.pem=@$current"
       }
 
