@@ -44,11 +44,29 @@ public sealed class CertificateBackoffTests(ITestOutputHelper output) : NetworkT
 
             await SetBackoffAsync(failures: 100, hoursLeft: 20, server: "https://localhost:1/another-authority");
             Assert.Equal((Orders: 4, Failures: 101, Hours: 24), await CheckAsync());
+
+            await RequireCertificateWhileNameReturnsAsync();
         }
         finally
         {
             authority.Kill();
         }
+    }
+
+    /// <summary>A name leaves the previous certificate only after the current one covers it again.</summary>
+    private async Task RequireCertificateWhileNameReturnsAsync()
+    {
+        await SetBackoffAsync(failures: 4, hoursLeft: 1, host: "shop.example.com");
+        (await Nodes[0].Cli("var", "set", "https.hosts=shop.example.com blog.example.com")).Ok();
+        await CheckAsync();
+        Assert.Equal("shop.example.com", (await GetAsync("https.previous.hosts")).Trim());
+
+        await SetBackoffAsync(failures: 4, hoursLeft: 0, host: "shop.example.com");
+        (await Nodes[0].Cli("component", "trigger", "certificates", "--timeout", "90s")).Ok();
+
+        var events = (await Nodes[0].Cli("event", "list")).Ok().Out;
+        var afterInstall = events[events.LastIndexOf("cluster/https.pem", StringComparison.Ordinal)..];
+        Assert.Contains("cluster/https.previous.hosts", afterInstall, StringComparison.Ordinal);
     }
 
     private async Task DeployAsync()
@@ -68,10 +86,15 @@ public sealed class CertificateBackoffTests(ITestOutputHelper output) : NetworkT
         );
     }
 
-    private async Task SetBackoffAsync(int failures, int hoursLeft, string server = "https://127.0.0.1:14000/dir")
+    private async Task SetBackoffAsync(
+        int failures,
+        int hoursLeft,
+        string server = "https://127.0.0.1:14000/dir",
+        string host = Refused
+    )
     {
         var next = DateTimeOffset.UtcNow.AddHours(hoursLeft).ToUnixTimeSeconds();
-        (await Nodes[0].Cli("var", "set", $"https.backoff={Refused} {failures} {next} not_routed,{server} error")).Ok();
+        (await Nodes[0].Cli("var", "set", $"https.backoff={host} {failures} {next} not_routed,{server} error")).Ok();
     }
 
     /// <summary>Runs the check. Returns the number of all orders so far, and the backoff of the refused name.</summary>
