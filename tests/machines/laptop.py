@@ -72,7 +72,11 @@ class Laptop:
         """Returns the standard output, followed by the error output if a failure is expected."""
         start = time.monotonic()
         process = self.start(*command, stderr=subprocess.PIPE)
-        output, errors = process.communicate(timeout=600)
+        try:
+            output, errors = process.communicate(timeout=600)
+        except subprocess.TimeoutExpired:
+            os.killpg(process.pid, signal.SIGKILL)
+            output, errors = process.communicate(timeout=10)
         said = f"$ {' '.join(map(str, command))}  # exit code {process.returncode}, {time.monotonic() - start:.0f} s\n{output}{errors}"
         if os.environ.get("TRANSCRIPT") and process.returncode == code:
             print(said, flush=True)

@@ -201,6 +201,7 @@ class Story(OnMachines):
                 self.stage.provider.power_on(machine)
         self.stage.wait_for_followers()
         self.stage.wait_until_healthy()
+        self.stage.wait_for_backup_jobs()
         primary, = self.stage.replicas("primary")
         machine = min(self.stage.machines, key=lambda item: (self.unplugged.count(item.name), item.name != primary["node"]))
         self.unplugged.append(machine.name)
@@ -219,10 +220,12 @@ class Story(OnMachines):
         return Allowed()
 
     def loss_of_all_machines(self) -> Allowed:
-        """The new machines have other names and addresses. The operator never copied the backup key."""
+        """The primary leaves a lock in the repository. The new machines have other names and addresses. Nobody has copied the backup key."""
         self.back_up()
         saved = self.stage.wait_for_archive(time.time())
-        for machine in self.stage.machines:
+        primary, = self.stage.replicas("primary")
+        self.stage.wait_for_upload()
+        for machine in sorted(self.stage.machines, key=lambda item: item.name != primary["node"]):
             self.stage.provider.pull_the_plug(machine)
         lost = time.time()
         self.stage.machines = self.stage.provider.rent(4, 5, 6)

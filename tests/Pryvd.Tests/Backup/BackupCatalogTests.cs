@@ -596,6 +596,25 @@ public sealed class BackupCatalogTests : IDisposable
         await saving.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
+    [ResticFact(mounts: true)]
+    public async Task The_lock_of_a_lost_machine_lets_a_backup_pass_and_ends_the_cleanup_at_its_timeout()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >one");
+        await SaveAsync("core/1");
+        using var lost = await LockedAsync("exec unshare --uts sh -c 'hostname elsewhere; exec restic backup --stdin'");
+        lost.Kill();
+        await lost.WaitForExitAsync();
+
+        await SaveAsync("core/1").WaitAsync(TimeSpan.FromSeconds(60));
+        var pruner = new BackupPruner(Open() with { LockTimeout = TimeSpan.FromSeconds(3) });
+        var failure = await Assert.ThrowsAsync<ResticException>(() =>
+            pruner.RunAsync(Cluster, "last=1", DateTimeOffset.UtcNow, default).WaitAsync(TimeSpan.FromSeconds(60))
+        );
+        Assert.True(failure.IsLocked);
+        Assert.Equal(2, (await new BackupCatalog(Open()).ListAsync(default)).Count);
+    }
+
     [ResticFact]
     public async Task Sparse_files_stay_sparse_after_a_restore()
     {
@@ -671,7 +690,7 @@ public sealed class BackupCatalogTests : IDisposable
         }
     }
 
-    /// <summary>Starts a restic script that takes an exclusive lock, and waits until the lock exists.</summary>
+    /// <summary>Starts a restic script that takes a lock, and waits until the lock exists.</summary>
     private async Task<Process> LockedAsync(string script)
     {
         var start = new ProcessStartInfo("/bin/sh", ["-c", script])

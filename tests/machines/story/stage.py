@@ -8,6 +8,7 @@ import functools
 import re
 import shutil
 import subprocess
+import time
 
 import lab
 from laptop import ADDRESS, Laptop
@@ -98,6 +99,17 @@ class Stage:
             return [timestamp(copy["time"]) for copy in copies if copy["role"] == "archive" and timestamp(copy["time"]) > moment]
 
         return max(until("the WAL is archived", ends, pace=3))
+
+    def wait_for_upload(self) -> None:
+        """Returns while the primary uploads its WAL."""
+        deadline = time.monotonic() + 180
+        while not any(self.laptop.home.glob("backups/locks/*")):
+            assert time.monotonic() < deadline, "the repository was never locked"
+            time.sleep(0.02)  # The lock exists too briefly for the growing interval of 'until'.
+
+    def wait_for_backup_jobs(self) -> None:
+        """A machine that is lost while it deletes old backups blocks the repository for 30 minutes (docs/reference/backups.md)."""
+        until("no backup runs", lambda: not any(job["kind"] == "backup" and job["state"] == "running" for job in self.laptop.json("job", "list")["jobs"]))
 
     def wait_until_served(self, patience: float = 180) -> list[dict]:
         """Returns the shop's answer on each running machine."""

@@ -74,6 +74,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>The retention policy, such as <c>daily=7</c>.</summary>
     public string Keep { get; init; } = "";
 
+    /// <summary>How long to wait for a lock on the repository, or null for the default.</summary>
+    public TimeSpan? LockTimeout { get; init; }
+
     /// <summary>The backup schedule, which determines when old backups are deleted.</summary>
     public string Schedule { get; init; } = "";
 

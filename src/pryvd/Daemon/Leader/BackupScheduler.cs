@@ -20,7 +20,7 @@ internal sealed class BackupScheduler(MemberSession session)
             && BackupJob.Next(state, Limits.JobSubjects) is { Count: > 0 } subjects
         )
         {
-            var backup = new JobChange(BackupJob.Create(state, subjects), []) { Saved = [BackupSettings.Scheduled] };
+            var backup = new JobChange(BackupJob.CreateScheduled(state, subjects), []) { Saved = [BackupSettings.Scheduled] };
             await StartAsync(backup, BackupSettings.ScheduleKey, "the scheduled backups");
         }
         else if (BackupJob.AwaitedByLogs(state, session.Time.NowMs) is { Count: > 0 } databases)

@@ -19,4 +19,10 @@ public sealed record Repository(string Location, IReadOnlyDictionary<string, str
     /// the nodes do, without keys and proxy settings from the operator's shell.
     /// </summary>
     public bool InheritsEnvironment { get; init; }
+
+    /// <summary>
+    /// How long to wait for another process's lock. The default is long enough for an abandoned lock to expire: restic ignores
+    /// any lock that was not renewed for 30 minutes, even one from another machine.
+    /// </summary>
+    public TimeSpan LockTimeout { get; init; } = TimeSpan.FromMinutes(35);
 }

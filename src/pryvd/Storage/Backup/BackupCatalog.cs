@@ -61,7 +61,7 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
     {
         await OpenAsync(cancel);
         await ForgetAsync([.. copies.Select(copy => copy.Id)], report, cancel);
-        await new LogArchive(repository).ForgetExpiredAsync(cancel);
+        await new LogArchive(repository).ForgetExpiredAsync(report, cancel);
 
         // By default, restic's prune leaves up to 5% of unused data in the repository. Remove all unused data instead, because it
         // could belong to a user who was erased.

@@ -52,6 +52,7 @@ public static class BackupProcess
             {
                 InheritsEnvironment = true,
             };
+            repository = repository with { LockTimeout = task.LockTimeout ?? repository.LockTimeout };
             if (task.Action == BackupTaskSpec.Save)
             {
                 var writer = new BackupWriter(repository, report) { Now = Now };
@@ -74,6 +75,7 @@ public static class BackupProcess
                     BackupTaskSpec.Prune => await new BackupPruner(repository)
                     {
                         Subjects = task.Subjects ?? BackupSubjects.Unknown,
+                        ReportWaiting = report,
                     }.RunAsync(task.Subject, task.Keep, Now(), cancel),
                     BackupTaskSpec.Forget => await new UserBackupEraser(repository, report).RunAsync(task, Now(), cancel),
                     _ => throw new JsonException($"This version does not support the backup action '{task.Action}'."),

@@ -9,6 +9,8 @@ internal sealed class BackupPruner(Repository repository)
     /// <summary>The instances that currently exist in the cluster.</summary>
     public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
 
+    public Action<string> ReportWaiting { get; init; } = _ => { };
+
     /// <param name="cluster">The cluster that owns the backups.</param>
     /// <param name="keep">The retention policy.</param>
     /// <param name="now">The cluster's time.</param>
@@ -20,7 +22,7 @@ internal sealed class BackupPruner(Repository repository)
         var copies = new BackupCatalog(repository);
         var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
         var expired = Retention.Expired(keep, own, Subjects, now);
-        await copies.DeleteAsync(expired, _ => { }, cancel);
+        await copies.DeleteAsync(expired, ReportWaiting, cancel);
         var remaining = own.Except(expired).Select(copy => copy.Subject);
         var ended = expired.Select(copy => copy.Subject).Except(remaining).ToList();
         return ended.Count == 0

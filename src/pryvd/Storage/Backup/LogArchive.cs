@@ -95,11 +95,11 @@ internal sealed class LogArchive(Repository repository)
     }
 
     /// <summary>Removes the snapshots that no backup needs. Their data stays until the next prune.</summary>
-    public async Task ForgetExpiredAsync(CancellationToken cancel)
+    public async Task ForgetExpiredAsync(Action<string> report, CancellationToken cancel)
     {
         var json = await ListAsync(cancel);
         var expired = ArchivedLog.Expired(StoredBackup.ReadLogs(json), StoredBackup.ReadAll(json));
-        await new BackupCatalog(repository).ForgetAsync([.. expired.Select(log => log.Id)], _ => { }, cancel);
+        await new BackupCatalog(repository).ForgetAsync([.. expired.Select(log => log.Id)], report, cancel);
     }
 
     private Task<string> ListAsync(CancellationToken cancel) =>

@@ -25,13 +25,6 @@ internal sealed class Restic(Repository repository)
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long to wait for another process's exclusive lock on the repository, for example during a prune. This is long enough
-    /// for an abandoned lock to expire: restic ignores any lock that was not renewed for 30 minutes, even one from another
-    /// machine.
-    /// </summary>
-    private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
-
-    /// <summary>
     /// The only environment variables that restic inherits from this process. Restic needs them to find programs and folders.
     /// </summary>
     private static readonly string[] InheritedVariables = ["PATH", "HOME", "USER", "TMPDIR", "XDG_CACHE_HOME", "DOTNET_ROOT"];
@@ -82,11 +75,11 @@ internal sealed class Restic(Repository repository)
                 // the lock protects only against deletions, which are impossible in a read-only repository.
                 arguments = [.. arguments, "--no-lock"];
             }
-            catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(started) < LockTimeout)
+            catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(started) < repository.LockTimeout)
             {
                 if (tries == 1)
                 {
-                    ReportWaiting($"waiting for another process to stop using {repository.Location}");
+                    ReportWaiting($"waiting for another process to stop using {repository.Location}. {ResticOutput.LockExpiry}");
                 }
 
                 // Retrying is safe, because the command has changed nothing yet. 'restic unlock' removes only the locks of dead

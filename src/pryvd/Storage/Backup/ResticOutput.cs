@@ -17,6 +17,8 @@ internal static partial class ResticOutput
 
     private const string Locked = "already locked";
 
+    public const string LockExpiry = "The lock of a machine that went down expires after 30 minutes.";
+
     /// <summary>Error texts that indicate a denied write to a folder, SFTP server or bucket.</summary>
     private static readonly string[] AccessErrors =
     [
@@ -46,9 +48,7 @@ internal static partial class ResticOutput
         ("wrong password", location =>
             $"The key does not match the backups at {location}. Use the key that 'pryvd backup setup' printed."
         ),
-        (Locked, location =>
-            $"Another process is using {location}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."
-        ),
+        (Locked, location => $"Another process is using {location}. Try again later. {LockExpiry}"),
         ("no space left on device", location => $"The disk is full. Free some space at {location}, or on this machine."),
         ("Insufficient Storage", location => $"The server of {location} is full. Free space on that server."),
         ("StorageFull", location => $"The server of {location} is full. Free space on that server."),

@@ -23,6 +23,7 @@ public static class BackupJob
     private static readonly JobField<long> DoneCount = JobField.Integer("at");
     private static readonly JobField<string> Failures = JobField.Text("failed");
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
+    private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
 
     /// <summary>
     /// One character per finished backup, giving its result. Unlike <see cref="Failures"/> and <see cref="Inconsistent"/>, this
@@ -70,6 +71,15 @@ public static class BackupJob
             Step = Kind.Steps[0].Name,
         }.With(SubjectNames, ordered);
     }
+
+    public static Job CreateScheduled(ClusterState state, IEnumerable<string> names) =>
+        Create(state, names).With(IsScheduled, true);
+
+    /// <summary>
+    /// How long the deletion of old backups waits for a lock, which may be that of a lost machine. Only a scheduled backup waits
+    /// for the default time (null), because a cluster that shares the repository may hold a lock at this time every night.
+    /// </summary>
+    public static TimeSpan? PruneLockTimeout(Job job) => job.Get(IsScheduled) ? null : TimeSpan.FromSeconds(20);
 
     /// <summary>
     /// Returns the names of all items in a full backup. These are the cluster state and every instance that has data, unless its

@@ -112,9 +112,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             Action = BackupTaskSpec.Prune,
             Subject = BackupLocations.NameOf(state.Cluster!),
             Keep = BackupSettings.From(state.Vars).Keep,
-        };
-        backupRequest = backupRequest with
-        {
+            LockTimeout = BackupJob.PruneLockTimeout(request.Job),
             Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)),
         };
         return runner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);

@@ -184,7 +184,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
         try
         {
-            await archive.ForgetExpiredAsync(either.Token);
+            await archive.ForgetExpiredAsync(_ => { }, either.Token);
         }
         catch (Exception failure)
             when (failure is ResticException or OperationCanceledException && !cancel.IsCancellationRequested)
