@@ -61,6 +61,7 @@ class FromLaptop(OnMachines):
         start = time.monotonic()
         self.assertEqual("k", lab.until("the new route has a certificate", lambda: laptop.fetch("blog.example.com", "-H", "api_key: k"), 120))
         self.measured("from a new route to its certificate", f"{seconds_since(start):.0f} s")
+        lab.until("the result is reported", lambda: all(name["state"] != "pending" for name in laptop.json("https", "status")["names"]))
         names = {name["name"].split(".")[0]: (name["state"], name["certificate"]) for name in laptop.json("https", "status")["names"]}
         self.assertEqual({"notes": ("ok", "valid"), "blog": ("ok", "valid"), "refused": ("refused", "none"), "elsewhere": ("not_routed", "none")}, names)
         self.assertEqual(1, (laptop.home / "authority.log").read_text().count("accounts in memory"))
