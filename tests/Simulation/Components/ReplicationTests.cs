@@ -24,7 +24,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
         var writes = 0L;
         for (var seed = 1UL; seed <= Seeds; seed++)
         {
-            writes += RunScenario(seed, CommandVersions.Known);
+            writes += RunScenario(seed, CommandVersions.Known, CutPowerToSome);
         }
 
         output.WriteLine($"{writes} writes");
@@ -40,14 +40,26 @@ public sealed class ReplicationTests(ITestOutputHelper output)
             "others were acknowledged",
             Assert
                 .ThrowsAny<SimulationException>(() =>
-                    Enumerable.Range(1, (int)Seeds).ToList().ForEach(seed => RunScenario((ulong)seed, CommandVersions.Second))
+                    Enumerable
+                        .Range(1, (int)Seeds)
+                        .ToList()
+                        .ForEach(seed => RunScenario((ulong)seed, CommandVersions.Second, CutPowerToSome))
                 )
                 .Message,
             StringComparison.Ordinal
         );
 
+    [Fact]
+    public void No_write_is_lost_that_a_returning_follower_acknowledged_just_before_a_power_failure()
+    {
+        for (var seed = 1UL; seed <= 8; seed++)
+        {
+            RunScenario(seed, CommandVersions.Known, CutPowerWhileOneReturns, rounds: 1);
+        }
+    }
+
     /// <returns>The number of writes made.</returns>
-    private static long RunScenario(ulong seed, uint version)
+    private static long RunScenario(ulong seed, uint version, Action<ComponentRun> fault, int rounds = 6)
     {
         var run = new ComponentRun(seed, 3 + (int)(seed % 3), drift: 0.02, isCalm: true);
         run.Replication = new SimReplication(run);
@@ -56,9 +68,9 @@ public sealed class ReplicationTests(ITestOutputHelper output)
             run.RaiseVersion(version);
             run.Put(Spec);
             run.Advance(12_000);
-            for (var i = 0; i < 6; i++)
+            for (var i = 0; i < rounds; i++)
             {
-                CutPowerToSome(run);
+                fault(run);
             }
 
             run.Advance(25_000);
@@ -72,6 +84,37 @@ public sealed class ReplicationTests(ITestOutputHelper output)
                 failure
             );
         }
+    }
+
+    private static void CutPowerWhileOneReturns(ComponentRun run)
+    {
+        var primary = run.Nodes.First(node => node.Primaries.Any());
+        var copies = run.State.At(primary.Applied).Running.Assignments.CopiesOf(primary.Primaries.First());
+        var follower = copies.Last(copy => copy.Role == InstanceRole.Follower);
+        var returning = run.Nodes.Single(node => node.Id == follower.Node);
+        returning.CutPower();
+        run.Advance(20_000);
+        returning.Start();
+        for (var ms = 0; !run.Running(follower.Instance).Any(); ms += 10)
+        {
+            SimulationException.Require(ms < 20_000, $"{follower.Instance} does not start");
+            run.Advance(10);
+        }
+
+        var others = run.Nodes.Except([primary, returning]).ToList();
+        others.ForEach(node => node.CutPower());
+        run.Advance(200);
+        primary.CutPower();
+        returning.CutPower();
+        run.Advance(1_000);
+        others.ForEach(node => node.Start());
+        returning.Start();
+        run.Advance(30_000);
+        SimulationException.Require(
+            run.Nodes.Any(node => node.Primaries.Any(instance => instance.First == follower.Instance.First)),
+            "no follower took over"
+        );
+        primary.Start();
     }
 
     private static void CutPowerToSome(ComponentRun run)

@@ -129,6 +129,18 @@ internal static class PrimaryFailover
                 : [waiting with { Reason = $"{reason}; {obstacle}", ByTime = isEarly, IsAwaiting = !isEarly }];
         }
 
+        if (Succession.FindReturning(input, assignment) is { } returning)
+        {
+            return
+            [
+                waiting with
+                {
+                    Reason = $"{reason}: waiting for {returning.Instance}, which is starting and may have newer writes",
+                    ByTime = true,
+                },
+            ];
+        }
+
         var successor = Succession.Successors(input, assignment, withPositionHook)[0];
         return TakeOver(
             input,

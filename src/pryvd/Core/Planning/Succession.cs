@@ -11,6 +11,9 @@ namespace Pryvd.Planning;
 /// </summary>
 public static class Succession
 {
+    /// <summary>The longest delay of a failover for a follower that is not recorded as in sync.</summary>
+    private static readonly TimeSpan ReturningTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>
     /// Whether all nodes can track which followers are in sync; version 0.2 cannot. Without this tracking, the most up-to-date
     /// healthy replica replaces a failed primary.
@@ -103,6 +106,32 @@ public static class Succession
     }
 
     /// <summary>
+    /// Returns a follower that is starting on a responsive node and is worth a short wait, or null. Without a
+    /// <see cref="CommitQuorum"/>, a follower acknowledges writes as soon as it connects, before it is recorded as in sync.
+    /// </summary>
+    internal static Assignment? FindReturning(PlanInput input, Assignment primary)
+    {
+        if (
+            primary.Spec.IsSynchronous
+            || input.State.Nodes.Find(primary.Node) is not { State: NodeState.Dead }
+            || input.View.SilenceOf(primary.Node, input.Now) >= input.Timing.Dead + ReturningTimeout
+        )
+        {
+            return null;
+        }
+
+        return CommitQuorum
+            .FollowersOf(input.Running, primary)
+            .Find(copy =>
+                copy.Wanted
+                && input.State.Nodes.Find(copy.Node) is { IsUnresponsive: false, IsRemoved: false }
+                && input.Running.StatusOf(copy)?.State
+                    is not (InstanceState.CrashLoop or InstanceState.DataLost or InstanceState.GaveUp)
+                && (!IsAvailable(input.State, copy) || input.PositionOf(copy)?.Value is null)
+            );
+    }
+
+    /// <summary>
     /// Whether the follower has reached the replication position that the primary last reported. If the component reports no
     /// position for its primary, it is enough that the primary is healthy and the follower reports a position.
     /// </summary>
@@ -122,7 +151,16 @@ public static class Succession
     private static bool MaySucceed(PlanInput input, Assignment primary, Assignment follower) =>
         primary.Spec.IsSynchronous
             ? follower.InSync && CommitQuorum.HoldersOf(input.Running, primary).Count > 0
-            : !IsSyncTracked(input.State) || follower.InSync || IsCaughtUp(input, primary, follower);
+            : !IsSyncTracked(input.State)
+                || follower.InSync
+                || IsCaughtUp(input, primary, follower)
+                || IsAheadOfInSync(input, primary, follower);
+
+    /// <summary>A new leader knows no position of a dead primary, so it can only compare the followers.</summary>
+    private static bool IsAheadOfInSync(PlanInput input, Assignment primary, Assignment follower) =>
+        CommitQuorum
+            .FollowersOf(input.Running, primary)
+            .Exists(other => other.InSync && input.PositionOf(follower)?.Value > input.PositionOf(other)?.Value);
 
     private static long? PositionOf(PlanInput input, ClassifiedInstance copy) => input.PositionOf(copy.Assignment!)?.Value;
 
