@@ -11,6 +11,9 @@ namespace Pryvd.Tests.Api;
 /// </summary>
 public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
+    /// <summary>Tokens expire by the cluster time, which follows the system clock only to within a scheduling delay.</summary>
+    private const long ClockToleranceMs = 500;
+
     private TestNode Node => cluster.Node;
 
     [Fact]
@@ -24,7 +27,11 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.Equal(AuthorityFingerprint.From(Node.Session.Identity.Authority), token.Authority);
         Assert.True(token.Matches(Node.Session.Store.Read().State.Tokens[token.Id].Hash.Span));
         Assert.Equal($"pryvd join {Node.Host.Address} --token-file FILE", reply.JoinLine);
-        Assert.InRange(reply.ExpiresMs - DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), 23.9 * 3_600_000, 24 * 3_600_000);
+        Assert.InRange(
+            reply.ExpiresMs - DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            23.9 * 3_600_000,
+            (24 * 3_600_000) + ClockToleranceMs
+        );
         var secret = reply.Token.Split('.')[2];
         Assert.DoesNotContain(Node.Log.Lines, line => line.Contains(secret, StringComparison.Ordinal));
         var events = await Node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, TestCalls.WithDeadline);
@@ -85,7 +92,11 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task The_minimum_and_maximum_lifetime_are_accepted(long ttl)
     {
         var reply = await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { TtlSeconds = ttl }, TestCalls.WithDeadline);
-        Assert.InRange(reply.ExpiresMs - DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (ttl - 30) * 1_000, ttl * 1_000);
+        Assert.InRange(
+            reply.ExpiresMs - DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            (ttl - 30) * 1_000,
+            (ttl * 1_000) + ClockToleranceMs
+        );
     }
 
     [Fact]

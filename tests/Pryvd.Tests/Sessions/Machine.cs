@@ -4,6 +4,8 @@ using Microsoft.AspNetCore.Builder;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Api;
+using Pryvd.Guard;
+using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Operations.Work;
@@ -142,6 +144,13 @@ internal sealed class Machine : IAsyncDisposable
     {
         await StopAsync();
         _loggers.Dispose();
+
+        // The guard is made to outlive its daemon.
+        if (int.TryParse(GuardFolder.In(_folder.In("data")).LockHolderPid(), out var guard))
+        {
+            _ = Sys.Kill(guard, PosixSignals.Kill);
+        }
+
         _folder.Dispose();
     }
 
