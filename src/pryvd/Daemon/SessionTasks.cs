@@ -67,7 +67,7 @@ internal sealed class SessionTasks(
     /// </summary>
     private static async Task CheckIntegrityAsync(ClusterSession session)
     {
-        await Task.WhenAny(session.Ended, Task.Delay(IntegrityCheckDelay));
+        await Task.WhenAny(session.Ended, Task.Delay(IntegrityCheckDelay, session.Clock));
         if (!session.Ended.IsCompleted)
         {
             await Task.Run(session.Store.RequireUndamaged);

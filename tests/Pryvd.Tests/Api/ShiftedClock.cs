@@ -1,6 +1,9 @@
 namespace Pryvd.Tests.Api;
 
-/// <summary>The system clock with an adjustable offset.</summary>
+/// <summary>
+/// The system clock with an adjustable offset, for code that needs its timers to run. Other tests use
+/// <see cref="FakeTimeProvider"/>.
+/// </summary>
 internal sealed class ShiftedClock : TimeProvider
 {
     public TimeSpan Ahead { get; set; }

@@ -10,7 +10,7 @@ namespace Pryvd.Tests.Guard;
 public sealed class ContainerLogPositionTests : IDisposable
 {
     private readonly string _path = Path.GetTempFileName();
-    private readonly Clock _clock = new();
+    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2026, 1, 31, 12, 0, 10, TimeSpan.Zero));
 
     public void Dispose() => File.Delete(_path);
 
@@ -63,7 +63,7 @@ public sealed class ContainerLogPositionTests : IDisposable
             Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.2Z", "2026-01-31T12:00:02.3Z")
         );
 
-        _clock.HoursEast = 2;
+        _clock.SetLocalTimeZone(TimeZoneInfo.CreateCustomTimeZone("here", TimeSpan.FromHours(2), "here", "here"));
         File.WriteAllText(_path, "2026-01-31T14:00:02 0000000001");
         Assert.Equal([false, true], Accepted("2026-01-31T14:00:02+02:00", "2026-01-31T14:00:03+02:00"));
     }
@@ -77,15 +77,5 @@ public sealed class ContainerLogPositionTests : IDisposable
         var accepted = times.Select(time => position.IsNew(Encoding.ASCII.GetBytes(time))).ToList();
         position.Save();
         return accepted;
-    }
-
-    private sealed class Clock : TimeProvider
-    {
-        public int HoursEast { get; set; }
-
-        public override TimeZoneInfo LocalTimeZone =>
-            TimeZoneInfo.CreateCustomTimeZone("here", TimeSpan.FromHours(HoursEast), "here", "here");
-
-        public override DateTimeOffset GetUtcNow() => new(2026, 1, 31, 12, 0, 10, TimeSpan.Zero);
     }
 }

@@ -3,16 +3,18 @@ using Mono.Cecil;
 namespace Pryvd.Tests.House;
 
 /// <summary>
-/// The analyzer checks only the pure folders. The methods that src/BannedSymbols.txt lists individually are banned everywhere,
+/// The analyzer checks only the pure folders. The I/O and threading methods in src/BannedSymbols.txt are banned everywhere,
 /// which this test checks.
 /// </summary>
 public sealed class BannedCallsTests
 {
+    private static readonly string[] BannedEverywhere = ["M:System.IO.", "M:System.Threading."];
+
     [Fact]
     public void The_program_makes_no_banned_calls()
     {
         var banned = File.ReadLines(Path.Combine(Repository.Root, "src/BannedSymbols.txt"))
-            .Where(line => line.StartsWith("M:System.IO.", StringComparison.Ordinal))
+            .Where(line => BannedEverywhere.Any(prefix => line.StartsWith(prefix, StringComparison.Ordinal)))
             .Select(line => line.Split(';')[0])
             .ToHashSet();
         using var program = new CompiledProgram();

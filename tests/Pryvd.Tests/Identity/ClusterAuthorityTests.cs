@@ -35,7 +35,12 @@ public sealed class ClusterAuthorityTests
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
 
-        var issued = cluster.Authority.Issue(request.CreateSigningRequest(), cluster.Name("n1"), Month, cluster.Clock.Now);
+        var issued = cluster.Authority.Issue(
+            request.CreateSigningRequest(),
+            cluster.Name("n1"),
+            Month,
+            cluster.Clock.GetUtcNow()
+        );
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
 
         Assert.Equal(cluster.Name("n1"), cluster.Peers.CheckClient(certificate).Name);
@@ -69,8 +74,18 @@ public sealed class ClusterAuthorityTests
         using var cluster = new TestCluster();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        var first = cluster.Authority.Issue(NodeCertificateRequest.Create(key), cluster.Name("n1"), Month, cluster.Clock.Now);
-        var second = cluster.Authority.Issue(NodeCertificateRequest.Create(key), cluster.Name("n1"), Month, cluster.Clock.Now);
+        var first = cluster.Authority.Issue(
+            NodeCertificateRequest.Create(key),
+            cluster.Name("n1"),
+            Month,
+            cluster.Clock.GetUtcNow()
+        );
+        var second = cluster.Authority.Issue(
+            NodeCertificateRequest.Create(key),
+            cluster.Name("n1"),
+            Month,
+            cluster.Clock.GetUtcNow()
+        );
 
         Assert.Equal(first.KeyHash, second.KeyHash);
         Assert.Equal(SHA256.HashData(key.ExportSubjectPublicKeyInfo()), first.KeyHash);
@@ -85,7 +100,7 @@ public sealed class ClusterAuthorityTests
         request[^1] ^= 1;
 
         var e = Assert.Throws<IdentityException>(() =>
-            cluster.Authority.Issue(request, cluster.Name("n1"), Month, cluster.Clock.Now)
+            cluster.Authority.Issue(request, cluster.Name("n1"), Month, cluster.Clock.GetUtcNow())
         );
         Assert.Contains("not signed by its own key", e.Message);
     }
@@ -132,7 +147,7 @@ public sealed class ClusterAuthorityTests
         using var again = ClusterAuthority.Load(cluster.Authority.Certificate.RawData, cluster.Authority.ExportKey());
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        var issued = again.Issue(NodeCertificateRequest.Create(key), cluster.Name("n2"), Month, cluster.Clock.Now);
+        var issued = again.Issue(NodeCertificateRequest.Create(key), cluster.Name("n2"), Month, cluster.Clock.GetUtcNow());
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
 
         Assert.True(cluster.Peers.CheckClient(certificate).IsMember);
@@ -158,7 +173,7 @@ public sealed class ClusterAuthorityTests
         var request = NodeCertificateRequest.Create(key);
 
         Assert.Throws<ArgumentException>(() =>
-            cluster.Authority.Issue(request, new CertifiedName("c2", "n1"), Month, cluster.Clock.Now)
+            cluster.Authority.Issue(request, new CertifiedName("c2", "n1"), Month, cluster.Clock.GetUtcNow())
         );
     }
 

@@ -149,7 +149,7 @@ public sealed class IdentityFolderTests : IDisposable
     [Fact]
     public void An_expired_identity_still_loads_because_it_can_renew_itself()
     {
-        cluster.Clock.Now = DateTimeOffset.UtcNow.AddYears(-2);
+        cluster.Clock.AdjustTime(DateTimeOffset.UtcNow.AddYears(-2));
         Install();
 
         using var identity = folder.Load();
@@ -224,7 +224,7 @@ public sealed class IdentityFolderTests : IDisposable
                 NodeCertificateRequest.Create(key),
                 cluster.Name(node),
                 ClusterAuthority.DefaultValidity,
-                cluster.Clock.Now
+                cluster.Clock.GetUtcNow()
             )
             .Der;
     }

@@ -70,7 +70,7 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData(-3650)]
     public async Task Members_connect_regardless_of_the_dates_in_their_certificates(int days)
     {
-        using var odd = cluster.Node("n1", at: cluster.Clock.Now.AddDays(days));
+        using var odd = cluster.Node("n1", at: cluster.Clock.GetUtcNow().AddDays(days));
         using var good = cluster.Node("n2");
 
         Assert.True((await TlsPair.Connect(Server(odd), Client(good, "n1"))).Connected);
@@ -81,8 +81,8 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task A_joiner_accepts_a_future_certificate_but_refuses_an_expired_one_because_it_may_be_revoked()
     {
-        using var future = cluster.Node("n1", at: cluster.Clock.Now.AddDays(400));
-        using var old = cluster.Node("n1", at: cluster.Clock.Now.AddDays(-31));
+        using var future = cluster.Node("n1", at: cluster.Clock.GetUtcNow().AddDays(400));
+        using var old = cluster.Node("n1", at: cluster.Clock.GetUtcNow().AddDays(-31));
         SslClientAuthenticationOptions Joiner() => PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add);
 
         Assert.True((await TlsPair.Connect(Server(future), Joiner())).Connected);
@@ -93,7 +93,7 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task A_revoked_certificate_is_refused_both_ways_even_when_it_is_expired_too()
     {
-        using var revoked = cluster.Node("n1", at: cluster.Clock.Now.AddDays(-2), validity: TimeSpan.FromDays(1));
+        using var revoked = cluster.Node("n1", at: cluster.Clock.GetUtcNow().AddDays(-2), validity: TimeSpan.FromDays(1));
         using var good = cluster.Node("n2");
         cluster.Revoked.Add(revoked.SerialNumber.ToLowerInvariant());
 

@@ -11,11 +11,11 @@ internal sealed class TestCluster : IDisposable
 
     public TestCluster(string id = "c1", DateTimeOffset? now = null)
     {
-        Clock = new ManualClock(now ?? Start);
-        Authority = ClusterAuthority.Create("blue", id, Clock.Now);
+        Clock = new FakeTimeProvider(now ?? Start);
+        Authority = ClusterAuthority.Create("blue", id, Clock.GetUtcNow());
     }
 
-    public ManualClock Clock { get; }
+    public FakeTimeProvider Clock { get; }
 
     public ClusterAuthority Authority { get; }
 
@@ -33,7 +33,7 @@ internal sealed class TestCluster : IDisposable
             NodeCertificateRequest.Create(key),
             Name(node),
             validity ?? ClusterAuthority.DefaultValidity,
-            at ?? Clock.Now
+            at ?? Clock.GetUtcNow()
         );
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
         return certificate.CopyWithPrivateKey(key);
@@ -52,8 +52,8 @@ internal sealed class TestCluster : IDisposable
         using var certificate = request.Create(
             Authority.Certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(authorityKey),
-            Clock.Now,
-            Clock.Now.AddDays(1),
+            Clock.GetUtcNow(),
+            Clock.GetUtcNow().AddDays(1),
             [1, 2, 3]
         );
         return certificate.CopyWithPrivateKey(key);

@@ -12,7 +12,7 @@ public sealed class LogStoreTests : IDisposable
     private static readonly DateTimeOffset _now = new(2026, 1, 31, 12, 30, 0, TimeSpan.Zero);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-collected-").FullName;
-    private readonly ManualClock _clock = new(_now);
+    private readonly FakeTimeProvider _clock = new(_now);
     private readonly LogStore _store;
     private readonly PlanWorld _world = new();
     private long _position;

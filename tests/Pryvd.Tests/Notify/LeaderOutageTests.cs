@@ -2,7 +2,6 @@ using Pryv.Consensus;
 using Pryv.Consensus.Core;
 using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
-using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Notify;
 
@@ -13,7 +12,7 @@ public sealed class LeaderOutageTests
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private readonly ShiftedClock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
 
     [Theory]
     [InlineData(false)]
@@ -22,14 +21,14 @@ public sealed class LeaderOutageTests
     {
         var member = new LeaderAbsence(_clock);
         member.OnRoleChanged(ledBefore);
-        _clock.Passed += 60 * Minute;
+        _clock.Advance(60 * Minute);
         if (!ledBefore)
         {
             member.OnLeaderHeard();
         }
 
         member.OnRoleChanged(leads: false);
-        _clock.Passed += 5 * Minute;
+        _clock.Advance(5 * Minute);
         member.OnRoleChanged(leads: true);
 
         Assert.Equal(5, MinutesOfOutage(member));
@@ -40,12 +39,12 @@ public sealed class LeaderOutageTests
     {
         var survivor = new LeaderAbsence(_clock);
         survivor.OnLeaderHeard();
-        _clock.Passed += 5 * Minute;
+        _clock.Advance(5 * Minute);
         var leader = new LeaderAbsence(_clock);
         leader.OnRoleChanged(leads: true);
         survivor.OnLeaderHeard();
         leader.OnReported(survivor.ToReport);
-        _clock.Passed += Minute;
+        _clock.Advance(Minute);
 
         Assert.Equal(5, MinutesOfOutage(leader));
         Assert.Equal(TimeSpan.Zero, survivor.ToReport);
@@ -63,9 +62,9 @@ public sealed class LeaderOutageTests
         }
 
         leader.OnRoleChanged(leads: true);
-        _clock.Passed += returnsDuringElection ? TimeSpan.Zero : Minute;
+        _clock.Advance(returnsDuringElection ? TimeSpan.Zero : Minute);
         leader.OnReported(60 * Minute);
-        _clock.Passed += Minute;
+        _clock.Advance(Minute);
 
         Assert.Null(leader.FindOutage(NowMs));
     }
@@ -124,7 +123,7 @@ public sealed class LeaderOutageTests
         member.OnRoleChanged(leads: true);
         Assert.True(member.FindOutage(NowMs)?.IncludesRestart);
 
-        _clock.Passed += TimeSpan.FromMinutes(1);
+        _clock.Advance(TimeSpan.FromMinutes(1));
         member.OnRoleChanged(leads: false);
         member.OnRoleChanged(leads: true);
         Assert.Null(member.FindOutage(NowMs));

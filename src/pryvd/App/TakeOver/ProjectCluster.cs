@@ -38,7 +38,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     /// <exception cref="CliException">The cluster would run the component on another node, or not at all.</exception>
     public async Task PrepareAsync()
     {
-        for (var deadline = Deadline.In(PlacementTimeout); ; await Task.Delay(PollInterval, call.Stop))
+        for (var deadline = Deadline.In(PlacementTimeout); ; await Task.Delay(PollInterval, call.Terminal.Clock, call.Stop))
         {
             var plan = await PlanAsync();
             if (
@@ -107,7 +107,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
         )
         {
-            await Task.Delay(PollInterval, call.Stop);
+            await Task.Delay(PollInterval, call.Terminal.Clock, call.Stop);
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         for (
             var deadline = Deadline.In(ReadyTimeout);
             !deadline.IsExpired && failing is not { IsExpired: true };
-            await Task.Delay(PollInterval, call.Stop)
+            await Task.Delay(PollInterval, call.Terminal.Clock, call.Stop)
         )
         {
             var reply = await call.Read(options =>
@@ -204,7 +204,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
             while (true)
             {
                 await ComponentChange.Get(cleanup, component);
-                await Task.Delay(PollInterval);
+                await Task.Delay(PollInterval, call.Terminal.Clock);
             }
         }
         catch (RpcException notFound) when (notFound.StatusCode == StatusCode.NotFound)

@@ -1,10 +1,12 @@
+using Pryvd.Model;
+
 namespace Pryvd.Cli.Client;
 
 /// <summary>Computes the delay before a retry.</summary>
 internal static class RetryBackoff
 {
-    private const double InitialMilliseconds = 50;
-    private const double MaxMilliseconds = 1000;
+    private const int InitialMilliseconds = 50;
+    private const int MaxMilliseconds = 1000;
 
     /// <summary>
     /// Exponential backoff with jitter: the result is between half and all of the full delay, so that clients do not retry at the
@@ -14,7 +16,7 @@ internal static class RetryBackoff
     /// <param name="random">A random number from 0 to 1.</param>
     public static TimeSpan Delay(int attempt, double random)
     {
-        var full = Math.Min(MaxMilliseconds, InitialMilliseconds * Math.Pow(2, Math.Min(attempt, 16)));
+        var full = Backoff.Delay(Math.Min(attempt, 16) + 1, InitialMilliseconds, MaxMilliseconds);
         return TimeSpan.FromMilliseconds(full * (0.5 + (random / 2)));
     }
 }

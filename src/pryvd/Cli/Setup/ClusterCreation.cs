@@ -176,7 +176,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
                 );
             }
 
-            await Task.Delay(PollInterval, call.Stop);
+            await Task.Delay(PollInterval, call.Terminal.Clock, call.Stop);
         }
     }
 

@@ -177,7 +177,7 @@ internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOption
                 confirmed = Deadline.In(HealthyFor);
             }
 
-            await Task.Delay(PollInterval, call.Stop);
+            await Task.Delay(PollInterval, call.Terminal.Clock, call.Stop);
         }
     }
 

@@ -66,7 +66,8 @@ internal static class UiVerb
         var isRemote = call.Daemon.Host is not null;
         while (!call.Stop.IsCancellationRequested)
         {
-            await Task.Delay(CheckInterval, call.Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(CheckInterval, call.Terminal.Clock, call.Stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (isRemote && !await AnswersAsync(call))
             {
                 call.ReconnectOnNextUse();

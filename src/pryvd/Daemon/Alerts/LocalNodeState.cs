@@ -31,7 +31,7 @@ internal sealed record LocalNodeState(NodeId Self, StatusReply Status, Configura
             WithoutLeader = (session as MemberSession)?.Absence.Current ?? session.LeaderSilence,
             OrphanedHomes = session.Notices.OrphanedHomes,
             Faults = session.Faults.Active,
-            Rejections = [.. session.Notices.Rejections(session.Context.Clock)],
+            Rejections = [.. session.Notices.Rejections(session.Clock)],
             Silent = session.Leads ? session.Notices.Silent : null,
         };
 }

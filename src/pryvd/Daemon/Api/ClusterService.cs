@@ -210,7 +210,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
                 throw Errors.NoLeader(timeoutMessage);
             }
 
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, host.Clock, cancel);
         }
     }
 

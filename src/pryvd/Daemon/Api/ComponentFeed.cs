@@ -37,7 +37,11 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
 
             await (isFirst ? writer.WriteAsync(new ComponentNews { Synced = true }, "") : Task.CompletedTask);
             isFirst = false;
-            await Task.Delay(Interval + (IdleFactor * Stopwatch.GetElapsedTime(startedAt)), context.CancellationToken);
+            await Task.Delay(
+                Interval + (IdleFactor * Stopwatch.GetElapsedTime(startedAt)),
+                session.Clock,
+                context.CancellationToken
+            );
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
             }
             catch (RpcException failure) when (isNew && failure.StatusCode == StatusCode.NotFound && !deadline.IsExpired)
             {
-                await Task.Delay(RetryDelay, context.CancellationToken);
+                await Task.Delay(RetryDelay, host.Clock, context.CancellationToken);
             }
         }
     }

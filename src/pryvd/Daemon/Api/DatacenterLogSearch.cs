@@ -82,7 +82,7 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             throw Errors.Invalid($"'{request.Category}' is not a valid category; use one of {string.Join(", ", Categories)}.");
         }
 
-        var now = session.Context.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds();
+        var now = session.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds();
         return request.Most is < 0 or > LogSearch.MaxLines || request.SinceMs < 0 || request.UntilMs < 0
             ? throw Errors.Invalid(
                 $"Invalid search: the limit must be at most {LogSearch.MaxLines} lines, and the times must be after 1970."

@@ -133,7 +133,10 @@ internal sealed class JobFeed(
     {
         using var awake = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var applied = EventFeed.WaitForIndexAsync(session, next, awake.Token);
-        await Task.WhenAny(applied, Task.Delay(_workerNode is null ? Timeout.InfiniteTimeSpan : PollInterval, awake.Token));
+        await Task.WhenAny(
+            applied,
+            Task.Delay(_workerNode is null ? Timeout.InfiniteTimeSpan : PollInterval, session.Clock, awake.Token)
+        );
         await awake.CancelAsync();
         cancel.ThrowIfCancellationRequested();
         if (applied.IsFaulted)

@@ -166,10 +166,10 @@ internal sealed class LogRelay(
         {
             while (FindAssignment(assignment.Instance)?.Node == assignment.Node)
             {
-                await Task.Delay(PollInterval, stop.Token);
+                await Task.Delay(PollInterval, session.Clock, stop.Token);
             }
 
-            await Task.Delay(PollInterval, stop.Token);
+            await Task.Delay(PollInterval, session.Clock, stop.Token);
             await stop.CancelAsync();
         }
         catch (OperationCanceledException)
@@ -206,7 +206,7 @@ internal sealed class LogRelay(
     /// <summary>Waits briefly, then returns the instance's current assignment.</summary>
     private async Task<Assignment> ReconnectAsync(Assignment previous)
     {
-        await Task.Delay(PollInterval, context.CancellationToken);
+        await Task.Delay(PollInterval, session.Clock, context.CancellationToken);
         var now = await WaitForAssignmentAsync(previous.Instance);
         if (now.Node != previous.Node)
         {
@@ -234,7 +234,7 @@ internal sealed class LogRelay(
                 throw Errors.NotFound($"There is no instance {instance} any more.");
             }
 
-            await Task.Delay(PollInterval, context.CancellationToken);
+            await Task.Delay(PollInterval, session.Clock, context.CancellationToken);
         }
     }
 

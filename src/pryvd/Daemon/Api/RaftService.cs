@@ -115,7 +115,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         {
             while (condition() && !deadline.IsExpired)
             {
-                await Task.Delay(PollInterval, cancel);
+                await Task.Delay(PollInterval, host.Clock, cancel);
             }
         }
     }

@@ -69,7 +69,7 @@ public sealed class Reads(NodeHost host)
                 throw Unconfirmed(session);
             }
 
-            await Task.Delay(RetryDelay, context.CancellationToken);
+            await Task.Delay(RetryDelay, session.Clock, context.CancellationToken);
         }
     }
 

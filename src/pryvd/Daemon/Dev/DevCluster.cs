@@ -153,7 +153,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
                 );
             }
 
-            await Task.Delay(PollInterval, stop);
+            await Task.Delay(PollInterval, TimeProvider.System, stop);
         }
     }
 }

@@ -119,7 +119,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
     {
         try
         {
-            await Task.Delay(RefreshInterval, stop);
+            await Task.Delay(RefreshInterval, TimeProvider.System, stop);
         }
         catch (OperationCanceledException)
         {

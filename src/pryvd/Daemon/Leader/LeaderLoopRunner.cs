@@ -109,7 +109,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             var clock = Stopwatch.GetTimestamp();
             var moved = session.LeaderMoved;
             await _inbox.Writer.WriteAsync(new LeaderEvent.Tick());
-            await Task.WhenAny(ended, session.IsElected ? AlignedDelay.WaitAsync(TickInterval, TimeProvider.System) : moved);
+            await Task.WhenAny(ended, session.IsElected ? AlignedDelay.WaitAsync(TickInterval, session.Clock) : moved);
 
             // Delay the next tick in proportion to the duration of the last one, so that a leader that takes long to plan runs
             // the planner less often.
@@ -117,7 +117,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             var rest = TimeSpan.FromSeconds(took * IdleFactor) - Stopwatch.GetElapsedTime(clock);
             if (rest > TimeSpan.Zero)
             {
-                await Task.WhenAny(ended, Task.Delay(rest));
+                await Task.WhenAny(ended, Task.Delay(rest, session.Clock));
             }
         }
 

@@ -110,7 +110,7 @@ internal sealed class Members(NodeHost host)
             && running.Assignments.On(node).Any(assignment => MayRun(assignment, running.StatusOf(assignment)))
         )
         {
-            await Task.Delay(RetryDelay);
+            await Task.Delay(RetryDelay, session.Clock);
         }
     }
 
@@ -216,7 +216,7 @@ internal sealed class Members(NodeHost host)
         }
     }
 
-    private static async Task RetryUntilAppliedAsync(Func<Task<ProposalResult>> propose)
+    private async Task RetryUntilAppliedAsync(Func<Task<ProposalResult>> propose)
     {
         var deadline = Deadline.In(ChangeTimeout);
         while (true)
@@ -227,7 +227,7 @@ internal sealed class Members(NodeHost host)
                 case ProposalStatus.Applied:
                     return;
                 case ProposalStatus.Invalid or ProposalStatus.Busy when !deadline.IsExpired:
-                    await Task.Delay(RetryDelay);
+                    await Task.Delay(RetryDelay, host.Clock);
                     break;
                 case ProposalStatus.Invalid:
                     throw new RpcException(

@@ -26,7 +26,7 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
 
     public async Task RunAsync(ClusterState state)
     {
-        var clock = session.Context.Clock;
+        var clock = session.Clock;
         if (_requestedAt != 0 && clock.GetElapsedTime(_requestedAt) < Cooldown)
         {
             return;

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryvd.Identity;
+using Pryvd.Model;
 using Pryvd.Rpc;
 using Pryvd.Specs.Yaml;
 
@@ -23,11 +24,7 @@ internal static class AutoJoin
             return;
         }
 
-        for (
-            var backoff = MinBackoff;
-            host.Phase == NodePhase.New;
-            backoff = TimeSpan.FromTicks(Math.Min(2 * backoff.Ticks, MaxBackoff.Ticks))
-        )
+        for (var backoff = MinBackoff; host.Phase == NodePhase.New; backoff = Backoff.Next(backoff, MaxBackoff))
         {
             try
             {

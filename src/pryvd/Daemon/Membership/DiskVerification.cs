@@ -61,8 +61,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
             var leaderMoved = session.LeaderMoved;
             await TryAsync(leaderMoved);
-            await Task.WhenAny(leaderMoved, session.Ended, Task.Delay(interval));
-            interval = interval * 2 < MaxInterval ? interval * 2 : MaxInterval;
+            await Task.WhenAny(leaderMoved, session.Ended, Task.Delay(interval, host.Clock));
+            interval = Backoff.Next(interval, MaxInterval);
         }
     }
 
@@ -203,7 +203,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         var answeredAt = Stopwatch.GetTimestamp();
         while (session.LastStepTimestamp <= answeredAt)
         {
-            await Task.Delay(MinInterval, cancel);
+            await Task.Delay(MinInterval, host.Clock, cancel);
         }
 
         if (!ProvesOldLog(proof))

@@ -78,7 +78,7 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
 
     private static async Task RetryStartAsync(NodeHost host, CancellationToken stopping)
     {
-        await Task.WhenAny(Task.Delay(StartCheck.ReminderInterval, stopping));
+        await Task.WhenAny(Task.Delay(StartCheck.ReminderInterval, host.Clock, stopping));
         if (host.Phase != NodePhase.Stopped || stopping.IsCancellationRequested)
         {
             return;

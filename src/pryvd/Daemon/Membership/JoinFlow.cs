@@ -84,7 +84,7 @@ internal static class JoinFlow
                 when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + RetryDelay < until)
             {
                 host.Logger.LogInformation("{Reason} Retrying", failure.Status.Detail);
-                await Task.Delay(RetryDelay, cancel);
+                await Task.Delay(RetryDelay, host.Clock, cancel);
             }
         }
     }

@@ -5,6 +5,7 @@ using Pryv.Consensus.Runner;
 using Pryv.Internal.V1;
 using Pryvd.Commands;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Peers;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
@@ -101,8 +102,8 @@ public sealed class LeaderCalls(NodeHost host)
             }
             catch (NotLeaderException) when (backoff < retryDeadline.Remaining)
             {
-                await Task.Delay(backoff, cancel);
-                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                await Task.Delay(backoff, host.Clock, cancel);
+                backoff = Backoff.Next(backoff, MaxBackoff);
             }
             catch (NotLeaderException)
             {

@@ -21,7 +21,7 @@ internal static class LeaveFlow
         await session.Runner.TransferAsync(MemberId.None);
         while (session.Runner.Status is { Role: RaftRole.Leader, IsTransferring: true } && !deadline.IsExpired)
         {
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, session.Clock, cancel);
         }
 
         return session.Runner.Status.Role != RaftRole.Leader;

@@ -320,7 +320,8 @@ public sealed class NodeHost : IAsyncDisposable
     /// Waits for the background tasks of a stopped session, which may still be writing to the data folder. The wait is limited,
     /// because a task may be blocked in a call to another machine.
     /// </summary>
-    internal Task WaitForSessionTasksAsync() => Task.WhenAny(Task.WhenAll(_sessionTasks.Keys), Task.Delay(SessionTasksTimeout));
+    internal Task WaitForSessionTasksAsync() =>
+        Task.WhenAny(Task.WhenAll(_sessionTasks.Keys), Task.Delay(SessionTasksTimeout, Clock));
 
     public async ValueTask DisposeAsync()
     {

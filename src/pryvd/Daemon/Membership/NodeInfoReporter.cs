@@ -77,7 +77,7 @@ internal sealed class NodeInfoReporter(
         var trustChanged = session.Context.Trust.Changed;
         if (!session.Context.Trust.IsVerified)
         {
-            await Task.WhenAny(trustChanged, session.Ended, Task.Delay(PollInterval));
+            await Task.WhenAny(trustChanged, session.Ended, Task.Delay(PollInterval, host.Clock));
         }
 
         if (await _duplicateCheck.IsOnlyCopyAsync() && session.Context.Trust.IsVerified)

@@ -44,7 +44,7 @@ internal static class RecoverFlow
                 return false;
             }
 
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, session.Clock, cancel);
         }
 
         return true;

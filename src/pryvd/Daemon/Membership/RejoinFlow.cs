@@ -92,7 +92,7 @@ internal static class RejoinFlow
                 host.Logger.LogWarning("This node will rejoin as soon as its disk has free space: {Reason}", failure.Message);
             }
 
-            await Task.Delay(RetryDelay, stop);
+            await Task.Delay(RetryDelay, host.Clock, stop);
         }
     }
 
@@ -144,7 +144,7 @@ internal static class RejoinFlow
                 }
             }
 
-            await Task.Delay(RetryDelay, stop);
+            await Task.Delay(RetryDelay, host.Clock, stop);
         }
     }
 }

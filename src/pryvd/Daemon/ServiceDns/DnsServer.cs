@@ -79,7 +79,7 @@ internal sealed class DnsServer : IAsyncDisposable
             catch (Exception failure) when (failure is SocketException or OperationCanceledException)
             {
                 // The error may be transient, such as too many open files, so retry.
-                await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100), _stop.Token));
+                await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100), TimeProvider.System, _stop.Token));
             }
         }
     }

@@ -45,6 +45,8 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public SessionContext Context { get; }
 
+    public TimeProvider Clock => Context.Clock;
+
     /// <summary>This node's ids and certificate. The object is replaced when the certificate is renewed.</summary>
     public NodeIdentity Identity => Context.Identity;
 
@@ -193,7 +195,7 @@ public abstract class ClusterSession : IAsyncDisposable
             Context.Own.Restore(self.Address);
         }
 
-        return Task.WhenAny(RefreshAddressAsync(), Task.Delay(AddressTimeout));
+        return Task.WhenAny(RefreshAddressAsync(), Task.Delay(AddressTimeout, Clock));
     }
 
     public async ValueTask DisposeAsync()

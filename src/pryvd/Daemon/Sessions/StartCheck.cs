@@ -150,7 +150,7 @@ internal static class StartCheck
                 // This error is expected while the original node is still running.
             }
 
-            await Task.WhenAny(Task.Delay(ReminderInterval, stop));
+            await Task.WhenAny(Task.Delay(ReminderInterval, context.Clock, stop));
             if (stop.IsCancellationRequested)
             {
                 return;

@@ -83,7 +83,7 @@ internal sealed class RemoteAccess
 
         _log.Security("A caller at {Address} was refused: unknown token", $"{http.Connection.RemoteIpAddress}");
         audit.Refused("Login", new RemoteCaller("", $"{http.Connection.RemoteIpAddress}", MayOperate: false), "unknown token");
-        await Task.Delay(FailureDelay, http.RequestAborted);
+        await Task.Delay(FailureDelay, TimeProvider.System, http.RequestAborted);
         return false;
     }
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pryv.Internal.V1;
 using Pryvd.Guard.Native;
+using Pryvd.Model;
 
 namespace Pryvd.Guard.Containers;
 
@@ -119,7 +120,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     public void Finish()
     {
         _ = IsInDoubt && Kill();
-        for (var backoffMs = MinBackoffMs; IsInDoubt && !IsOver(); backoffMs = Math.Min(MaxBackoffMs, backoffMs * 2))
+        for (var backoffMs = MinBackoffMs; IsInDoubt && !IsOver(); backoffMs = Backoff.NextMs(backoffMs, MaxBackoffMs))
         {
             _ = Sys.Poll([], 0, backoffMs);
         }
@@ -262,7 +263,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
 
     private int ExitCodeOf(string id)
     {
-        for (var backoffMs = MinBackoffMs; ; backoffMs = Math.Min(MaxBackoffMs, backoffMs * 2))
+        for (var backoffMs = MinBackoffMs; ; backoffMs = Backoff.NextMs(backoffMs, MaxBackoffMs))
         {
             if (Json("GET", $"/exec/{id}/json") is var exec && !exec.GetProperty("Running").GetBoolean())
             {

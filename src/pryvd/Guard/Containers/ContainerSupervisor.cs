@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Resolver;
+using Pryvd.Model;
 
 namespace Pryvd.Guard.Containers;
 
@@ -154,7 +155,7 @@ internal sealed class ContainerSupervisor(
             }
 
             Sleep(backoffMs);
-            backoffMs = Math.Min(MaxBackoffMs, backoffMs * 2);
+            backoffMs = Backoff.NextMs(backoffMs, MaxBackoffMs);
         }
 
         inbox.Invoke(() => runs.ContainerEnded(run, state));

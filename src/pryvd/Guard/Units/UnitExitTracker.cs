@@ -1,5 +1,6 @@
 using Pryv.Internal.V1;
 using Pryvd.Guard.Native;
+using Pryvd.Model;
 
 namespace Pryvd.Guard.Units;
 
@@ -204,7 +205,7 @@ internal sealed class UnitExitTracker(GuardLog log)
             }
 
             pending.EndedBootMs = pending.Last is null ? pending.EndedBootMs : now;
-            pending.BackoffMs = Math.Min(MaxBackoffMs, pending.BackoffMs * 2);
+            pending.BackoffMs = Backoff.NextMs(pending.BackoffMs, MaxBackoffMs);
             pending.AtBootMs = Math.Min(now + pending.BackoffMs, leaseEnd > now ? leaseEnd : long.MaxValue);
             return;
         }

@@ -1,4 +1,5 @@
 using Pryvd.Guard.Native;
+using Pryvd.Model;
 
 namespace Pryvd.Guard.Units;
 
@@ -25,7 +26,7 @@ internal sealed class UnitStartTracker(Action<Run, int> started, Action<Run, str
         var now = BootClock.NowMs();
         foreach (var start in _starts.Values.Where(start => start.AtBootMs <= now).ToList())
         {
-            start.BackoffMs = Math.Min(MaxBackoffMs, start.BackoffMs * 2);
+            start.BackoffMs = Backoff.NextMs(start.BackoffMs, MaxBackoffMs);
             start.AtBootMs = now + start.BackoffMs;
             try
             {

@@ -85,7 +85,7 @@ internal sealed class Restic(Repository repository)
                 // Retrying is safe, because the command has changed nothing yet. 'restic unlock' removes only the locks of dead
                 // processes.
                 await RunOnceAsync(["unlock"], "/", _ => { }, cancel);
-                await Task.Delay(LockRetryDelay, cancel);
+                await Task.Delay(LockRetryDelay, TimeProvider.System, cancel);
             }
         }
     }
@@ -126,7 +126,8 @@ internal sealed class Restic(Repository repository)
             var traffic = new ProcessTraffic(process.Id);
             for (
                 var ended = process.WaitForExitAsync(cancel);
-                await Task.WhenAny(ended, Task.Delay(PollInterval, cancel)) != ended && !cancel.IsCancellationRequested;
+                await Task.WhenAny(ended, Task.Delay(PollInterval, TimeProvider.System, cancel)) != ended
+                    && !cancel.IsCancellationRequested;
 
             )
             {

@@ -13,12 +13,12 @@ public sealed class RestartHistoryTests
     public void The_last_day_survives_a_daemon_restart_and_no_run_is_counted_twice()
     {
         using var folder = new TemporaryFolder();
-        var clock = new ManualClock(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
+        var clock = new FakeTimeProvider(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
         using (var store = LocalStore.Open(folder.In("local.db")))
         {
             var history = new RestartHistory(store, clock);
             history.Count(Core0, 1, "exit code 1");
-            clock.Now += TimeSpan.FromHours(20);
+            clock.Advance(TimeSpan.FromHours(20));
             history.Count(Core0 with { Part = "db" }, 2, "exit code 2");
         }
 
@@ -27,13 +27,13 @@ public sealed class RestartHistoryTests
         restarted.Count(Core0 with { Part = "db" }, 2, "exit code 2");
         var report = Assert.Single(restarted.Reports());
         Assert.Equal(
-            ("core", 0, 2, "db: exit code 2", clock.Now.ToUnixTimeMilliseconds()),
+            ("core", 0, 2, "db: exit code 2", clock.GetUtcNow().ToUnixTimeMilliseconds()),
             (report.Component, report.Ordinal, report.Count, report.Last, report.LastMs)
         );
 
-        clock.Now += TimeSpan.FromHours(5);
+        clock.Advance(TimeSpan.FromHours(5));
         Assert.Equal(1, Assert.Single(restarted.Reports()).Count);
-        clock.Now += TimeSpan.FromHours(20);
+        clock.Advance(TimeSpan.FromHours(20));
         Assert.Empty(restarted.Reports());
     }
 }

@@ -15,7 +15,7 @@ public sealed class RouteOutcomesTests
         Routes = [new RouteSpec(Host, "http")],
     };
 
-    private readonly TrafficTests.SteppedClock _clock = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UnixEpoch.AddDays(20_000));
     private readonly PlanWorld _world = new();
     private readonly RouteOutcomes _outcomes;
 

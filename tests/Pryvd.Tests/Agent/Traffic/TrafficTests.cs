@@ -11,7 +11,7 @@ namespace Pryvd.Tests.Agent.Traffic;
 /// <summary>T3: tests the parsing and aggregation of a proxy's access log lines.</summary>
 public sealed class TrafficTests
 {
-    private readonly SteppedClock _clock = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UnixEpoch.AddDays(20_000));
 
     [Fact]
     public void T3_a_line_of_nginx_is_understood()
@@ -106,19 +106,6 @@ public sealed class TrafficTests
         Assert.Equal(1_000_000, traffic.Sum(item => item.Requests));
         stats.RetainProxies(new HashSet<string>());
         Assert.Empty(stats.Read());
-    }
-
-    internal sealed class SteppedClock : TimeProvider
-    {
-        private DateTimeOffset _now = DateTimeOffset.UnixEpoch.AddDays(20_000);
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _now.Ticks;
-
-        public override DateTimeOffset GetUtcNow() => _now;
-
-        public void Advance(TimeSpan time) => _now += time;
     }
 
     private static AccessLine? Parse(string line) => AccessLine.Parse(Encoding.UTF8.GetBytes(line));

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;

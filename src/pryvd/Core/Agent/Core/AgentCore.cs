@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pryv.Consensus;
 using Pryvd.Agent.Drivers;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Pryvd.Agent.Drivers;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;

@@ -1,3 +1,5 @@
+using Pryvd.Model;
+
 namespace Pryvd.Agent.Core;
 
 /// <summary>The installation progress of a version on this node.</summary>

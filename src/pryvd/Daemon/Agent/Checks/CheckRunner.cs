@@ -109,7 +109,7 @@ internal sealed class CheckRunner(
                     var delay = _results[number].Tally.IsHealthy is null
                         ? Math.Min(startupInterval, check.IntervalMs)
                         : check.IntervalMs;
-                    await Task.Delay(delay, _stop.Token);
+                    await Task.Delay(TimeSpan.FromMilliseconds(delay), TimeProvider.System, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)

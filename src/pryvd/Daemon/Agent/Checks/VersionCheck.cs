@@ -11,7 +11,11 @@ internal static class VersionCheck
     /// <returns>The error, or null if the verification passed.</returns>
     public static async Task<string?> RunAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
-        for (var tally = CheckTally.New; ; await Task.Delay(check.IntervalMs, cancel))
+        for (
+            var tally = CheckTally.New;
+            ;
+            await Task.Delay(TimeSpan.FromMilliseconds(check.IntervalMs), TimeProvider.System, cancel)
+        )
         {
             try
             {

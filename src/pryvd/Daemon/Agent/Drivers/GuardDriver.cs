@@ -293,7 +293,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             }
             catch (DriverException rejection) when (rejection.IsBusy && !deadline.IsExpired)
             {
-                await Task.Delay(HoldRetryInterval, ct);
+                await Task.Delay(HoldRetryInterval, TimeProvider.System, ct);
             }
         }
     }
@@ -559,7 +559,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
                 return null;
             }
 
-            await Task.Delay(SupervisorPollInterval, ct);
+            await Task.Delay(SupervisorPollInterval, TimeProvider.System, ct);
         }
     }
 

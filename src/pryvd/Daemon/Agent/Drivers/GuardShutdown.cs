@@ -62,7 +62,7 @@ public static class GuardShutdown
                 await driver.StopAsync(run.Instance, run.Run, Stop, ct);
             }
 
-            await Task.Delay(PollInterval, ct);
+            await Task.Delay(PollInterval, TimeProvider.System, ct);
         }
     }
 

@@ -258,7 +258,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         for (var before = -1; !outputPump.IsCompleted && (_sending > 0 || (before != _chunkCount && !end.IsExpired)); )
         {
             before = _chunkCount;
-            await Task.WhenAny(outputPump, Task.Delay(DrainIdleTimeout));
+            await Task.WhenAny(outputPump, Task.Delay(DrainIdleTimeout, TimeProvider.System));
         }
 
         // The time limits are needed only if a leftover child process still has the pipes open. Otherwise the output is finite

@@ -158,7 +158,7 @@ internal sealed class ExecSessions
                 );
             }
 
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, TimeProvider.System, cancel);
         }
     }
 
@@ -184,7 +184,7 @@ internal sealed class ExecSessions
             var wasWanted = LocalAssignment() is { Wanted: true };
             while (LocalAssignment() is { } assignment && (assignment.Wanted || !wasWanted) && JobOf(context, instance) is null)
             {
-                await Task.Delay(PollInterval, cancel);
+                await Task.Delay(PollInterval, TimeProvider.System, cancel);
 
                 // A session that began during the shortage may be there to delete files.
                 if (hadSpace && CloneDiskGuard.FindObstacle(context, instance) is { } shortage)

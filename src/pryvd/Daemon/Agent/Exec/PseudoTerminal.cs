@@ -59,7 +59,7 @@ internal sealed class PseudoTerminal : IDisposable
             if (written < 0)
             {
                 // The program is not reading, and the input buffer is full.
-                await Task.Delay(WriteRetryDelay, cancel);
+                await Task.Delay(WriteRetryDelay, TimeProvider.System, cancel);
             }
             else if (written == 0)
             {

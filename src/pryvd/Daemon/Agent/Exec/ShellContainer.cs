@@ -28,7 +28,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
 
     private readonly CancellationTokenSource _close = new();
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly long _run = context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+    private readonly long _run = context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds();
     private Task _renewing = Task.CompletedTask;
 
     public (InstanceId Instance, long Run) Id => (assignment.Instance with { Part = Name }, _run);
@@ -70,7 +70,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
                 );
             }
 
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
         }
     }
 
@@ -147,7 +147,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         {
             while (true)
             {
-                await Task.Delay(RenewInterval, _close.Token);
+                await Task.Delay(RenewInterval, context.Session.Clock, _close.Token);
                 await context.Driver.SetLeaseAsync(Id.Instance, _run, BootClock.NowMs() + LeaseMs, _close.Token);
             }
         }
@@ -166,7 +166,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
             while (await FindAsync(leaseEnd.Token) is { End: null })
             {
                 await context.Driver.StopAsync(Id.Instance, _run, Kill, leaseEnd.Token);
-                await Task.Delay(PollInterval, leaseEnd.Token);
+                await Task.Delay(PollInterval, context.Session.Clock, leaseEnd.Token);
             }
 
             await context.Driver.ForgetAsync(Id.Instance, _run, leaseEnd.Token);

@@ -79,7 +79,7 @@ internal sealed class ConfigurationWatcher(
             }
 
             var delay = Stopwatch.GetElapsedTime(startedAt) * IdleFactor;
-            await Task.Delay(delay < MaxDelay ? delay : MaxDelay, stop);
+            await Task.Delay(delay < MaxDelay ? delay : MaxDelay, TimeProvider.System, stop);
             await WaitForChangeAsync(data, stop);
         }
     }
@@ -115,9 +115,11 @@ internal sealed class ConfigurationWatcher(
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var assigned = _assignmentSignal.Reader.ReadAsync(woken.Token).AsTask();
         var retry = _loaders.Values.Any(loader => loader.MayRetry)
-            ? Task.Delay(RetryInterval, woken.Token)
-            : Task.Delay(Timeout.Infinite, woken.Token);
-        var changed = _assignments.IsEmpty ? Task.Delay(Timeout.Infinite, woken.Token) : ChangedAsync(last, woken.Token);
+            ? Task.Delay(RetryInterval, TimeProvider.System, woken.Token)
+            : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, woken.Token);
+        var changed = _assignments.IsEmpty
+            ? Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, woken.Token)
+            : ChangedAsync(last, woken.Token);
         var first = await Task.WhenAny(assigned, retry, changed);
         await woken.CancelAsync();
         stop.ThrowIfCancellationRequested();
@@ -131,6 +133,6 @@ internal sealed class ConfigurationWatcher(
             await store.WaitAppliedAsync(view.Position.Index.Next(), cancel);
         }
 
-        await Task.Delay(DebounceDelay, cancel);
+        await Task.Delay(DebounceDelay, TimeProvider.System, cancel);
     }
 }

@@ -100,7 +100,7 @@ internal static class ReloadNotifier
             waited += HandlerPollInterval
         )
         {
-            await Task.Delay(HandlerPollInterval, cancel);
+            await Task.Delay(HandlerPollInterval, TimeProvider.System, cancel);
         }
     }
 }

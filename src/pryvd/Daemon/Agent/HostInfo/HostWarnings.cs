@@ -87,7 +87,7 @@ internal static class HostWarnings
 
     private static IEnumerable<NodeWarning> BackgroundProblems(ClusterSession session)
     {
-        session.Problems.Set("clock", CheckClock(session.Context.Clock.GetUtcNow() - session.Time.Now));
+        session.Problems.Set("clock", CheckClock(session.Clock.GetUtcNow() - session.Time.Now));
         var (state, self) = (session.Store.Read().State, new NodeId(session.NodeId));
         session.Problems.RemoveWhere(warning => IsObsolete(state, self, warning));
         return session.Problems.Warnings;

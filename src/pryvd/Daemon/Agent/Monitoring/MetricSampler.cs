@@ -35,14 +35,14 @@ internal sealed class MetricSampler(
     private readonly InstanceMeter _instances = new(new ProcFile());
     private string _lastError = "";
 
-    private TimeProvider Clock => session.Context.Clock;
+    private TimeProvider Clock => session.Clock;
 
     /// <summary>Samples until the given task completes, then saves the history.</summary>
     public async Task RunAsync(Task ended)
     {
         var watching = WatchAsync(ended);
         await Task.WhenAny(ended);
-        await Task.WhenAny(watching, Task.Delay(StopTimeout));
+        await Task.WhenAny(watching, Task.Delay(StopTimeout, session.Clock));
     }
 
     private async Task WatchAsync(Task ended)

@@ -90,7 +90,7 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stop);
             await Task.WhenAny(
                 _requested.Reader.WaitToReadAsync(waiting.Token).AsTask(),
-                Task.Delay(error.Length > 0 ? RetryInterval : RefreshInterval, session.Context.Clock, waiting.Token)
+                Task.Delay(error.Length > 0 ? RetryInterval : RefreshInterval, session.Clock, waiting.Token)
             );
             await waiting.CancelAsync();
             stop.ThrowIfCancellationRequested();

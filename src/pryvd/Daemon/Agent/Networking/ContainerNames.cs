@@ -45,7 +45,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
 
     private IEnumerable<RunningContainer> WithAddress => _running.Where(container => container.Address is not null);
 
-    private TimeProvider Clock => session.Context.Clock;
+    private TimeProvider Clock => session.Clock;
 
     /// <summary>
     /// Sets the host names to write into the containers' hosts files. The nftables rules for their addresses must already be

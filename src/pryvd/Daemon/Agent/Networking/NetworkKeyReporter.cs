@@ -62,7 +62,7 @@ internal sealed class NetworkKeyReporter(ClusterSession session, LeaderCalls lea
         catch (RpcException failure) when (failure.StatusCode == StatusCode.FailedPrecondition)
         {
             Rejection = failure.Status.Detail;
-            await Task.Delay(RejectionBackoff, session.Context.Clock, cancel);
+            await Task.Delay(RejectionBackoff, session.Clock, cancel);
         }
         catch (RpcException)
         {

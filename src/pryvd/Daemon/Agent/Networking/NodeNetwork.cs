@@ -121,7 +121,7 @@ internal sealed partial class NodeNetwork : IDisposable
 
     private NodeId Self => new(_session.NodeId);
 
-    private TimeProvider Clock => _session.Context.Clock;
+    private TimeProvider Clock => _session.Clock;
 
     private ClusterState State => _session.Store.Read().State;
 

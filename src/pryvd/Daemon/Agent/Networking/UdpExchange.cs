@@ -48,7 +48,7 @@ internal static class UdpExchange
                 Send(sending, $"{nonce} {self} {(heard.ContainsKey(name) ? Heard : "-")}", new IPEndPoint(address, port));
             }
 
-            await Task.Delay(RoundInterval, cancel);
+            await Task.Delay(RoundInterval, TimeProvider.System, cancel);
             for (var read = 0; read < MaxRounds * (peers.Count + 1) && socket.Available > 0; read++)
             {
                 var words = Encoding.ASCII.GetString(buffer, 0, socket.Receive(buffer)).Split(' ');

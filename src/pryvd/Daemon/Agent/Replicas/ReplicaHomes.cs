@@ -130,7 +130,7 @@ internal sealed class ReplicaHomes(AgentContext context)
                 throw new IOException($"{owner}/{part.Name} still uses the data");
             }
 
-            await Task.Delay(PollInterval, context.Session.Context.Clock, cancel);
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
         }
 
         if (!HasData(owner))

@@ -94,7 +94,7 @@ internal sealed record AgentContext
     /// <exception cref="RpcException">No leader accepted the report in time.</exception>
     public async Task<AgentReportReply> ReportAsync(AgentReport report, TimeSpan timeout, CancellationToken cancel)
     {
-        report.ClockMs = Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        report.ClockMs = Session.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         report.LeaderlessMs = (long?)(Session as MemberSession)?.Absence.ToReport.TotalMilliseconds ?? 0;
         report.Work.Add(
             Work.ResultsFor(Session.Store.Read().State, Self.Node)
@@ -108,7 +108,7 @@ internal sealed record AgentContext
         );
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
-        var sentAt = Session.Context.Clock.GetTimestamp();
+        var sentAt = Session.Clock.GetTimestamp();
         var reply = await Leader.CallAsync<AgentReportReply>(
             ReportMethod,
             report,
@@ -118,7 +118,7 @@ internal sealed record AgentContext
         );
         if (reply.TimeMs > 0 && !Session.Leads)
         {
-            Session.Time.SetFromLeader(reply.TimeMs, Session.Context.Clock.GetElapsedTime(sentAt));
+            Session.Time.SetFromLeader(reply.TimeMs, Session.Clock.GetElapsedTime(sentAt));
         }
 
         return reply;

@@ -113,10 +113,14 @@ internal sealed class AgentRunner(
     public async Task PrepareStopAsync(TimeSpan timeout)
     {
         await _inbox.Writer.WriteAsync(new AgentEvent.StopPlanned());
-        await Task.WhenAny(_stopAnswered.Task, context.Session.Ended, Task.Delay(timeout * StopReportAttempts));
+        await Task.WhenAny(
+            _stopAnswered.Task,
+            context.Session.Ended,
+            Task.Delay(timeout * StopReportAttempts, context.Session.Clock)
+        );
         if (_effectRunner is { } effectRunner)
         {
-            await Task.WhenAny(effectRunner.WhenDoneAsync(), Task.Delay(timeout));
+            await Task.WhenAny(effectRunner.WhenDoneAsync(), Task.Delay(timeout, context.Session.Clock));
         }
     }
 
@@ -133,7 +137,7 @@ internal sealed class AgentRunner(
         {
             var maxDuration = await _shutdownStarted.Task + ShutdownMargin;
             extendTimeout(maxDuration);
-            await Task.WhenAny(_shutdownComplete.Task, context.Session.Ended, Task.Delay(maxDuration));
+            await Task.WhenAny(_shutdownComplete.Task, context.Session.Ended, Task.Delay(maxDuration, context.Session.Clock));
         }
     }
 
@@ -300,7 +304,7 @@ internal sealed class AgentRunner(
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             var more =
                 last.Applied < view.Position.Index
-                    ? Task.Delay(StateRefreshInterval, woken.Token)
+                    ? Task.Delay(StateRefreshInterval, context.Session.Clock, woken.Token)
                     : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
             await Task.WhenAny(moved, more, trustChanged, _removal.Confirmed);
             await woken.CancelAsync();
@@ -309,7 +313,7 @@ internal sealed class AgentRunner(
 
         var end = session.Store.Read();
         await PostAsync(new AgentEvent.AssignmentsChanged(NodeAssignments.ForRemovedNode(session.Epoch, end.Position.Index)));
-        await Task.Delay(Timeout.Infinite, _stop.Token);
+        await Task.Delay(Timeout.InfiniteTimeSpan, context.Session.Clock, _stop.Token);
     }
 
     /// <summary>
@@ -334,7 +338,7 @@ internal sealed class AgentRunner(
             }
 
             await PostAsync(new AgentEvent.DriverFailed(reason));
-            await Task.Delay(DriverRetryDelay, _stop.Token);
+            await Task.Delay(DriverRetryDelay, context.Session.Clock, _stop.Token);
         }
     }
 

@@ -228,7 +228,7 @@ internal sealed record BoundedCommand(
     /// </summary>
     private static async Task AwaitDrainAsync(Task reading)
     {
-        await Task.WhenAny(reading, Task.Delay(DrainTimeout));
+        await Task.WhenAny(reading, Task.Delay(DrainTimeout, TimeProvider.System));
         _ = reading.ContinueWith(static t => t.Exception, TaskScheduler.Default);
     }
 

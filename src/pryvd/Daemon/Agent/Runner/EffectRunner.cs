@@ -68,7 +68,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         while (true)
         {
-            await Task.Delay(PruneInterval, _stop);
+            await Task.Delay(PruneInterval, _context.Session.Clock, _stop);
             await TryPruneAsync(PruneVersionsAsync, "Unused unpacked versions");
             await TryPruneAsync(CleanUpConversionsAsync, "The leftovers of a conversion to a Btrfs subvolume");
         }

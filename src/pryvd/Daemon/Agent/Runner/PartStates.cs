@@ -28,8 +28,7 @@ internal static class PartStates
 
         // Rounds the boot time to whole seconds, so that repeated queries return the same value. The boot time is computed from
         // two clocks, which are not read at exactly the same instant.
-        var bootedMs =
-            (context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
+        var bootedMs = (context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
         return new ReadPartsReply
         {
             Parts =

@@ -22,7 +22,7 @@ internal static class PortConflicts
     /// <returns>A message naming the port and its owner, or null if all ports are free.</returns>
     public static async Task<string?> FindAsync(StartRequest request, CancellationToken stop)
     {
-        for (var startedAt = Stopwatch.GetTimestamp(); ; await Task.Delay(PollInterval, stop))
+        for (var startedAt = Stopwatch.GetTimestamp(); ; await Task.Delay(PollInterval, TimeProvider.System, stop))
         {
             if (request.AutoPorts.Where(Listeners.IsTaken).Select(port => (int?)port).FirstOrDefault() is not { } taken)
             {

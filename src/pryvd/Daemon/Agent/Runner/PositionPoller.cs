@@ -75,7 +75,7 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     /// Waits for the next poll. Returns early when assignments change, because a primary may have stopped. A node without
     /// replicas waits until its assignments change.
     /// </summary>
-    private static async Task WaitForNextPollAsync(
+    private async Task WaitForNextPollAsync(
         ClusterState state,
         List<Assignment> copies,
         Task moved,
@@ -83,7 +83,7 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         CancellationToken cancel
     )
     {
-        await Task.Delay(MinDelay, cancel);
+        await Task.Delay(MinDelay, context.Session.Clock, cancel);
         if (copies.Count == 0)
         {
             await moved.WaitAsync(cancel);
@@ -92,8 +92,10 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         {
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             await Task.WhenAny(
-                copies.Exists(copy => copy.Role == InstanceRole.Follower) ? moved : Task.Delay(Timeout.Infinite, woken.Token),
-                Task.Delay(delay - MinDelay, woken.Token)
+                copies.Exists(copy => copy.Role == InstanceRole.Follower)
+                    ? moved
+                    : Task.Delay(Timeout.InfiniteTimeSpan, context.Session.Clock, woken.Token),
+                Task.Delay(delay - MinDelay, context.Session.Clock, woken.Token)
             );
             await woken.CancelAsync();
             cancel.ThrowIfCancellationRequested();

@@ -51,7 +51,7 @@ internal sealed class RemovalDetector
     {
         while (!Confirmed.IsCompleted)
         {
-            await AlignedDelay.WaitAsync(Interval, TimeProvider.System, stop);
+            await AlignedDelay.WaitAsync(Interval, _session.Clock, stop);
             if (_session.Notices.Denial is { } denial && !HasLeaderContact && await FindAsync(stop) is { } epoch)
             {
                 DurableFile.Write(
@@ -87,7 +87,7 @@ internal sealed class RemovalDetector
                 );
             }
 
-            await Task.Delay(PruneInterval, stop);
+            await Task.Delay(PruneInterval, _session.Clock, stop);
             Try(homes.CountHour);
         }
     }

@@ -53,7 +53,7 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
 
     /// <summary>Waits for the poll interval. If this node runs no proxy, waits until the assigned instances change.</summary>
     private Task WaitAsync(Task ended, Task moved, TimeSpan interval) =>
-        Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval) : moved);
+        Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval, context.Session.Clock) : moved);
 
     /// <summary>
     /// Resolves the host names of nodes in the background, so that a hanging DNS server does not block the log reading.

@@ -74,7 +74,7 @@ internal sealed class StatsdListener : IAsyncDisposable
         {
             while (true)
             {
-                var window = Task.Delay(Window);
+                var window = Task.Delay(Window, _host.Clock);
                 for (var read = 0; read < MaxDatagramsPerWindow; read++)
                 {
                     var received = await _socket.ReceiveMessageFromAsync(buffer, SocketFlags.None, AnyEndPoint);

@@ -61,7 +61,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             );
             await Task.WhenAny([
                 session.Ended,
-                session.IsElected ? Task.Delay(delay) : moved,
+                session.IsElected ? Task.Delay(delay, host.Clock) : moved,
                 .. _sessions.Values.Select(receiver => receiver.Sending).OfType<Task>(),
             ]);
         }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pryv.Consensus.Core;
 using Pryv.Consensus.Wire;
 using Pryv.Internal.V1;
+using Pryvd.Model;
 
 namespace Pryvd.Peers.Links;
 
@@ -133,7 +134,7 @@ internal sealed class PeerLink : IAsyncDisposable
             if (!_stop.IsCancellationRequested)
             {
                 var wasInterrupted = await BackOffAsync(backoff);
-                var doubled = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                var doubled = Backoff.Next(backoff, MaxBackoff);
                 backoff = wasInterrupted ? InitialBackoff : doubled;
             }
         }

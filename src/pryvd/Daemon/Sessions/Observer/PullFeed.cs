@@ -145,7 +145,7 @@ internal sealed class PullFeed(
             _nextApplied,
             _leaderMoved,
             session.Ended,
-            Task.Delay(PullLimits.HeartbeatInterval, woken.Token)
+            Task.Delay(PullLimits.HeartbeatInterval, session.Clock, woken.Token)
         );
         await woken.CancelAsync();
         cancel.ThrowIfCancellationRequested();

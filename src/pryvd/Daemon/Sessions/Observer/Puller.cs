@@ -29,7 +29,7 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
                 var (upstream, wait) = _choice.Next(planned ? candidates : [.. candidates, .. _suggested], Now);
                 if (upstream is null)
                 {
-                    await Task.Delay(wait, stop);
+                    await Task.Delay(wait, session.Clock, stop);
                 }
                 else
                 {
@@ -94,7 +94,7 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     private void Log(TreeNode upstream, Exception failure)
     {
         var reason = failure is RpcException { Status: var status } ? status.Detail : failure.Message;
-        if (session.Notices.Record(upstream.Node, PeerNotice.From(failure, reason), session.Context.Clock))
+        if (session.Notices.Record(upstream.Node, PeerNotice.From(failure, reason), session.Clock))
         {
             session.Context.Logger.LogInformation("Disconnected from upstream {Upstream}: {Reason}", upstream.Address, reason);
         }

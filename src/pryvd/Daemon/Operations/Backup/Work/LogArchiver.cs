@@ -85,7 +85,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         try
         {
             var archiving = ArchiveAsync(state, replica, cancel);
-            if (await Task.WhenAny(archiving, Task.Delay(SlowUpload, context.Session.Context.Clock, cancel)) != archiving)
+            if (await Task.WhenAny(archiving, Task.Delay(SlowUpload, context.Session.Clock, cancel)) != archiving)
             {
                 Warn(replica, "the repository is slow, locked or unreachable");
             }
@@ -120,7 +120,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             var isBehind = state
                 .Nodes.Active.SelectMany(node => node.Warnings)
                 .Any(item => item.Kind == NodeWarningKind.ArchiveFailed && item.Subject == subject);
-            var limit = context.Session.Context.Clock.GetUtcNow() - FollowerRetention;
+            var limit = context.Session.Clock.GetUtcNow() - FollowerRetention;
             foreach (
                 var file in folder
                     .GetFiles()
@@ -143,7 +143,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     private async Task UploadAsync(Assignment primary, DirectoryInfo folder, CancellationToken cancel)
     {
         // The database stamps its commits with this machine's clock, so the cluster time would not do.
-        var time = context.Session.Context.Clock.GetUtcNow();
+        var time = context.Session.Clock.GetUtcNow();
         var error = (
             await context.Hooks.RunAsync(primary, HookNames.Archive, HookRunner.NoVariables, readsOutput: false, cancel)
         ).Error;
@@ -180,7 +180,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
 
     private async Task TryForgetAsync(LogArchive archive, CancellationToken cancel)
     {
-        using var timeout = new CancellationTokenSource(ForgetTimeout, context.Session.Context.Clock);
+        using var timeout = new CancellationTokenSource(ForgetTimeout, context.Session.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
         try
         {

@@ -136,7 +136,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
                 return error;
             }
 
-            await Task.Delay(RetryDelay, cancel);
+            await Task.Delay(RetryDelay, TimeProvider.System, cancel);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     )
     {
         var (instance, number) = (JobWork.RunOf(request.Job.Id), request.Work.AssignedAt);
-        for (var failedAt = 0L; ; await Task.Delay(PollInterval, request.Shutdown))
+        for (var failedAt = 0L; ; await Task.Delay(PollInterval, TimeProvider.System, request.Shutdown))
         {
             try
             {

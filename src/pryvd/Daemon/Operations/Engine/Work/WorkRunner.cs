@@ -147,7 +147,7 @@ internal sealed class WorkRunner(
             catch (Exception failure)
             {
                 log.LogWarning("Could not record the result of a job step in local.db; retrying: {Reason}", failure.Message);
-                await Task.Delay(RetryDelay, shutdown);
+                await Task.Delay(RetryDelay, TimeProvider.System, shutdown);
             }
         }
     }

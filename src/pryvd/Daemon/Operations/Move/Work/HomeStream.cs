@@ -89,7 +89,7 @@ internal static class HomeStream
             )
         )
         {
-            await Task.Delay(PollInterval, deadline.Token);
+            await Task.Delay(PollInterval, TimeProvider.System, deadline.Token);
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class Reboot(IDriver driver, bool isService)
             await TriggerAsync(request.Shutdown);
         }
 
-        await Task.Delay(request.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, request.Shutdown);
+        await Task.Delay(request.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, TimeProvider.System, request.Shutdown);
         return "the machine was restarted";
     }
 

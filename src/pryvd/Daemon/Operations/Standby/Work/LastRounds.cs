@@ -104,7 +104,7 @@ internal static class LastRounds
                 return ConnectionFailure.Reason(end.Failure);
             }
 
-            await Task.Delay(RetryDelay, CancellationToken.None);
+            await Task.Delay(RetryDelay, parts.Session.Clock, CancellationToken.None);
         }
     }
 
@@ -122,7 +122,7 @@ internal static class LastRounds
         var deadline = Hosting.Deadline.In(StopTimeout);
         while (StandbySchedule.StoppedAtMs(request.Context.Session.Store.Read().State, assignment) is null && !deadline.IsExpired)
         {
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, request.Context.Session.Clock, cancel);
         }
 
         var error = await request.Context.Standbys.RequestLastRound(instance).WaitAsync(cancel);

@@ -68,7 +68,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             }
 
             previous = [.. standbys.Select(assignment => assignment.Instance)];
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class OrphanedRuns(string data, InstanceId instance)
         }
 
         await using var driver = new GuardDriver(data);
-        for (var stopRequested = new HashSet<long>(); ; await Task.Delay(PollInterval))
+        for (var stopRequested = new HashSet<long>(); ; await Task.Delay(PollInterval, TimeProvider.System))
         {
             var runs = (await driver.ListAsync(CancellationToken.None))
                 .Where(run => run.Instance.Parent == instance && run.End is null)

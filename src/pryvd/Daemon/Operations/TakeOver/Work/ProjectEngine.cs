@@ -176,7 +176,7 @@ internal sealed class ProjectEngine(Engine engine)
         var deadline = Hosting.Deadline.In(HealthTimeout);
         while (!deadline.IsExpired && dependencies.Any(IsStarting))
         {
-            await Task.Delay(PollInterval);
+            await Task.Delay(PollInterval, TimeProvider.System);
         }
     }
 

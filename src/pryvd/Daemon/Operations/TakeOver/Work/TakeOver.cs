@@ -1,4 +1,5 @@
 using Pryvd.Guard.Containers;
+using Pryvd.Model;
 
 namespace Pryvd.Operations.Work;
 
@@ -199,7 +200,7 @@ internal sealed class TakeOver(
     private async Task RetryForeverAsync(Func<Task> step)
     {
         var lastError = "";
-        for (var backoff = InitialBackoff; ; backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff)
+        for (var backoff = InitialBackoff; ; backoff = Backoff.Next(backoff, MaxBackoff))
         {
             try
             {
@@ -216,7 +217,7 @@ internal sealed class TakeOver(
                 }
             }
 
-            await Task.Delay(backoff);
+            await Task.Delay(backoff, TimeProvider.System);
         }
     }
 }

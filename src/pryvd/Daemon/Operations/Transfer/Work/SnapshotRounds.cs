@@ -73,7 +73,7 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
                 }
 
                 progress.Report($"interrupted; the copy resumes when {source.Name} answers: {failure.Message}");
-                await Task.Delay(RetryDelay, cancel);
+                await Task.Delay(RetryDelay, TimeProvider.System, cancel);
             }
         }
     }

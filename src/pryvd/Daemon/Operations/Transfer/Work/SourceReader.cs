@@ -42,7 +42,7 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
     )
     {
         var failures = 0;
-        for (var lostAt = 0L; ; await Task.Delay(RetryDelay, cancel))
+        for (var lostAt = 0L; ; await Task.Delay(RetryDelay, TimeProvider.System, cancel))
         {
             await using var output = open();
             await using var request = input();

@@ -161,7 +161,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         context.Standbys.RequestRounds(instance, rounds: 2);
         for (var deadline = Deadline.In(StandbyTimeout); context.Standbys.IsRoundRequested(instance) && !deadline.IsExpired; )
         {
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
         }
 
         return !context.Standbys.IsRoundRequested(instance);

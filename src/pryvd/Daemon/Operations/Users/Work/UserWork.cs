@@ -55,7 +55,7 @@ internal sealed class UserWork(AgentContext context)
                 )
             {
                 // Retry, because the source daemon may be restarting. Importing the same data again is safe.
-                await Task.Delay(RetryDelay, cancel);
+                await Task.Delay(RetryDelay, context.Session.Clock, cancel);
             }
         }
     }
