@@ -14,7 +14,7 @@ import sys
 import time
 
 from runner import jobs, schedule, suites
-from runner.job_runner import Job, JobRunner, report
+from runner.job_runner import CPUS, Job, JobRunner, report
 
 LOG_LINES_OF_FAILURE = 30
 
@@ -39,7 +39,7 @@ def select(tests: list[Job]) -> list[Job]:
 class Run:
     def __init__(self, results: pathlib.Path) -> None:
         self._results = results
-        max_jobs = int(os.environ.get("TEST_JOBS", 4 * (os.cpu_count() or 1)))
+        max_jobs = int(os.environ.get("TEST_JOBS", 4 * CPUS))
         self._runner = JobRunner(results, max_jobs, lambda name: self._marker(name).write_text(current_commit()))
 
     def run(self, target: str) -> list[str]:

@@ -1,5 +1,5 @@
 """run.py FOLDER MODULE...: runs the tests and writes their counts to FOLDER for tests/totals.py. MODULE may end in .Class.test.
-run.py --list: prints all classes. The line of a class that must run alone ends in the word 'alone'."""
+run.py --list: prints all classes. The line of a class that measures time ends in the word 'timed'."""
 
 import io
 import json
@@ -31,7 +31,7 @@ def run(tests):
 
 def list_classes():
     modules = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("test_*.py"))
-    for classes, mark in zip(classes_of(modules), ("", " alone")):
+    for classes, mark in zip(classes_of(modules), ("", " timed")):
         for tests in classes:
             kind = type(tests[0])
             print(f"{kind.__module__}.{kind.__name__}{mark}")

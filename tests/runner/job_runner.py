@@ -18,14 +18,17 @@ SAMPLE_SECONDS = 0.5
 # The CPU usage is averaged over this time. A new job also gets this long to show its load before the next one starts.
 LOAD_WINDOW_SECONDS = 6
 MAX_CPU_USAGE = 0.85
+CPUS = os.cpu_count() or 1
 CPU_CGROUP = pathlib.Path("/sys/fs/cgroup/cpu")
 
 
 class Mode(enum.Enum):
     SHARED = enum.auto()
-    # Measures time or needs all CPUs. Only a background job runs beside it.
+    # Measures time or counts failed requests. Until it ends, no more jobs run than there are CPUs, apart from background jobs.
+    TIMED = enum.auto()
+    # Needs all CPUs. Only background jobs run beside it.
     ALONE = enum.auto()
-    # Needs only CPU time, and gets what the other jobs leave over. Shared jobs leave none, so it starts after the last of them.
+    # Needs only CPU time, and gets what the other jobs leave over.
     BACKGROUND = enum.auto()
 
 
@@ -73,12 +76,13 @@ class RunningJob:
 
     def _create_cgroup(self):
         """With a control group per job, a job with hundreds of processes cannot starve the others. Only version 1 is used,
-        because the tree of version 2 belongs to systemd."""
+        because the tree of version 2 belongs to systemd. The background jobs share one group."""
         if not os.access(CPU_CGROUP / "cpu.shares", os.W_OK):
             return None
-        cgroup = CPU_CGROUP / f"pryvd-tests-{self.job.name}"
+        is_background = self.job.mode is Mode.BACKGROUND
+        cgroup = CPU_CGROUP / f"pryvd-tests-{'background' if is_background else self.job.name}"
         cgroup.mkdir(exist_ok=True)
-        (cgroup / "cpu.shares").write_text("100" if self.job.mode is Mode.BACKGROUND else "1024")
+        (cgroup / "cpu.shares").write_text("100" if is_background else "1024")
         return cgroup
 
     def _set_priority(self):
@@ -142,14 +146,20 @@ class JobRunner:
             return next((job for job in ready if job.mode is mode), None)
 
         foreground = [job for job in active if job.mode is not Mode.BACKGROUND]
-        has_shared_jobs = any(job.mode is Mode.SHARED for job in waiting if not set(job.after) & set(self.failed))
-        if len(foreground) == len(active) and not has_shared_jobs and first(Mode.BACKGROUND):
+        modes = {job.mode for job in foreground}
+        if len(active) - len(foreground) < CPUS and first(Mode.BACKGROUND):
             return first(Mode.BACKGROUND)
         if not foreground:
-            return first(Mode.SHARED) or first(Mode.ALONE)
+            return first(Mode.SHARED) or first(Mode.TIMED) or first(Mode.ALONE)
+        if Mode.ALONE in modes:
+            return None
+
+        # Timed jobs come after the shared ones, which would otherwise be held to one per CPU.
+        has_shared_jobs = any(job.mode is Mode.SHARED for job in waiting if not set(job.after) & set(self.failed))
+        if Mode.TIMED in modes or not has_shared_jobs:
+            return (first(Mode.SHARED) or first(Mode.TIMED)) if len(foreground) < CPUS else None
         has_room = (
-            foreground[0].mode is not Mode.ALONE
-            and len(foreground) < self._max_jobs
+            len(foreground) < self._max_jobs
             and cpu_usage < MAX_CPU_USAGE
             and time.monotonic() - self._last_start >= LOAD_WINDOW_SECONDS
         )

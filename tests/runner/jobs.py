@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterable, Iterator
 
 from . import dotnet, schedule
-from .job_runner import Job, Limit, Mode
+from .job_runner import CPUS, Job, Limit, Mode
 from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
@@ -14,7 +14,7 @@ PREVIOUS_RELEASE = "5b14760d"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"
-BOOTED_MACHINES = Limit("booted machines", os.cpu_count() or 1)
+BOOTED_MACHINES = Limit("booted machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
@@ -22,6 +22,10 @@ UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
 ORDINARY = "Category!=Observers30&Category!=Systemd&Length!=Long"
 QUICK = f"{ORDINARY}&Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers"
 SMOKE_TESTS = "EndToEnd.StoryTests"
+STORY = "test_story.Story"
+# The names and filters of the jobs that plant bugs.
+SHORT_MUTATIONS = {"mutations": "Length!=Long"}
+LONG_MUTATIONS = {"mutations-Long": "Length=Long"}
 
 BUILD = Job("build", "make build BUILD=-p:RunAnalyzers=false")
 # Only this job installs packages on the host, because two runs of apt would block each other.
@@ -66,7 +70,8 @@ def quick_jobs() -> list[Job]:
     return [test_job("smoke", "EndToEnd", dotnet.classes(SMOKE_TESTS)), test_job("Simulation", "Simulation", QUICK), *projects]
 
 
-def slow_jobs(planted_bugs: str = "Category=Mutation") -> Iterator[Job]:
+def slow_jobs(planted_bugs: dict[str, str], *builds: Job) -> Iterator[Job]:
+    """The planted bugs copy the build output, so they wait for the builds that change it."""
     slow = "Length=Slow|Category=Fuzz"
     if os.environ.get("PRYVD_REQUIRE_ALL") == "1" or (os.geteuid() == 0 and shutil.which("podman") and shutil.which("runc")):
         slow += "|Category=Containers"
@@ -76,8 +81,10 @@ def slow_jobs(planted_bugs: str = "Category=Mutation") -> Iterator[Job]:
         yield test_job(f"{project}-Slow", project, f"{ORDINARY}&({slow})", Mode.ALONE)
 
     # The planted bugs get a compiler server of their own, which inherits their low priority.
-    mutations = dotnet.test("Simulation", planted_bugs, "mutations")
-    yield Job("mutations", f"SharedCompilationId=mutations {mutations} -- xUnit.ParallelizeTestCollections=false", Mode.BACKGROUND)
+    for name, test_filter in planted_bugs.items():
+        mutations = dotnet.test("Simulation", f"Category=Mutation&{test_filter}", name)
+        command = f"SharedCompilationId=mutations {mutations} -- xUnit.ParallelizeTestCollections=false"
+        yield Job(name, command, Mode.BACKGROUND, tuple(job.name for job in builds))
     yield test_job("Simulation-Slow", "Simulation", f"{ORDINARY}&Category!=Mutation&({slow})", Mode.BACKGROUND)
 
 
@@ -88,7 +95,7 @@ def daemon_jobs(groups: Iterable[schedule.Group], limit: Limit | None = None) ->
         after = [PACKAGES.name]
         if "Upgrade" in group.name:
             after.append(RELEASES.name if group.name.endswith(".UpgradeTests-Long") else STORY_FILES.name)
-        yield Job(group.name, f"{PACKAGED}; {command}", Mode.ALONE if group.is_alone else Mode.SHARED, tuple(after), limit)
+        yield Job(group.name, f"{PACKAGED}; {command}", group.mode, tuple(after), limit)
 
 
 def machine_job(name: str, mode: Mode, *after: Job) -> Job:
@@ -98,7 +105,7 @@ def machine_job(name: str, mode: Mode, *after: Job) -> Job:
 
 def unpackaged_jobs() -> list[Job]:
     """The rest of the tests on a machine that cannot build packages and boot machines."""
-    return [*slow_jobs(), test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)]
+    return [*slow_jobs(SHORT_MUTATIONS | LONG_MUTATIONS), test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)]
 
 
 def packaged_jobs() -> list[Job]:
@@ -112,7 +119,7 @@ def packaged_jobs() -> list[Job]:
         machine_job("test_story", Mode.ALONE, STORY_FILES),
         machine_job("test_packages", Mode.ALONE),
         *(machine_job(name, Mode.ALONE, MACHINES) for name in machines),
-        *slow_jobs("Category=Mutation&Length!=Long"),
+        *slow_jobs(SHORT_MUTATIONS, PACKAGES),
     ]
     if schedule.git("cat-file", "-t", PREVIOUS_RELEASE):
         return jobs
@@ -123,9 +130,10 @@ def packaged_jobs() -> list[Job]:
 def all_jobs() -> Iterator[Job]:
     yield from quick_jobs()
     listing = subprocess.check_output(["/usr/bin/python3", "run.py", "--list"], cwd="tests/machines", text=True)
-    for name, *marks in map(str.split, listing.splitlines()):
-        yield machine_job(name, Mode.ALONE if schedule.ALONE in marks else Mode.SHARED, STORY_FILES, MORE_MACHINES)
-    for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
+    # The story takes longest, so it is the first of the timed jobs.
+    for name, *marks in sorted(map(str.split, listing.splitlines()), key=lambda words: words[0] != STORY):
+        yield machine_job(name, schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
+    for name, mode in (("deploy", Mode.TIMED), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
         yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
 
@@ -133,7 +141,7 @@ def all_jobs() -> Iterator[Job]:
     for job in sorted(daemon_jobs(groups), key=lambda job: job.name != STANDBY_FAULTS):
         seeds = f"export STANDBY_SEEDS=${{STANDBY_SEEDS:-{ALL_STANDBY_FAULTS}}}; " if job.name == STANDBY_FAULTS else ""
         yield Job(job.name, seeds + job.command, job.mode, job.after)
-    yield from slow_jobs()
+    yield from slow_jobs(SHORT_MUTATIONS | LONG_MUTATIONS, PACKAGES)
 
 
 def with_preparations(jobs: list[Job]) -> list[Job]:

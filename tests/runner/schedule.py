@@ -17,11 +17,13 @@ import subprocess
 import sys
 from dataclasses import dataclass
 
+from .job_runner import Mode
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RECENT_SECONDS = 12 * 3600
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
-ALONE = "alone"
+MODES = {"timed": Mode.TIMED, "alone": Mode.ALONE}
 
 # These tests need 4 GB of memory, systemd as process 1, docker or an archive of Pryv.io, or 'make test' runs them.
 ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Docker&Category!=Pryv&FullyQualifiedName!~EndToEnd.StoryTests"
@@ -34,12 +36,12 @@ class Group:
     seconds: int
     file: str = ""
     folders: tuple = ()
-    is_alone: bool = False
+    mode: Mode = Mode.SHARED
 
     @property
     def cost(self):
         """The share of the time budget, which assumes that two groups run at once."""
-        return self.seconds * (2 if self.is_alone else 1)
+        return self.seconds * (2 if self.mode is Mode.ALONE else 1)
 
 
 UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.5", 100)
@@ -70,14 +72,18 @@ def find_folders(name: str) -> list[str]:
     return [os.path.relpath(path, ROOT) + "/" for path in found]
 
 
+def mode_of(words: list[str]) -> Mode:
+    return next((MODES[word] for word in words if word in MODES), Mode.SHARED)
+
+
 def read_table():
     table = {}
     for line in (ROOT / "tests/EndToEnd/schedule.txt").read_text().splitlines():
         if not line or line.startswith("#"):
             continue
         name, seconds, *names = line.split()
-        folders = tuple(path for folder in names if folder != ALONE for path in find_folders(folder))
-        table[name] = (int(seconds), folders, ALONE in names)
+        folders = tuple(path for folder in names if folder not in MODES for path in find_folders(folder))
+        table[name] = (int(seconds), folders, mode_of(names))
     return table
 
 
@@ -96,9 +102,9 @@ def list_groups(assembly):
     groups = []
     for condition, suffix, default_seconds in (("Length!=Long", "", DEFAULT_SECONDS), ("Length=Long", "-Long", LONG_SECONDS)):
         for name in list_classes(assembly, condition):
-            seconds, folders, is_alone = table.get(name.split(".")[-1] + suffix, (default_seconds, (), False))
+            seconds, folders, mode = table.get(name.split(".")[-1] + suffix, (default_seconds, (), Mode.SHARED))
             test_filter = f"{ELIGIBLE}&{condition}&FullyQualifiedName~{name}."
-            groups.append(Group(name + suffix, test_filter, seconds, file_of(name), folders, is_alone))
+            groups.append(Group(name + suffix, test_filter, seconds, file_of(name), folders, mode))
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
     return groups

@@ -13,7 +13,8 @@ public sealed class MutatedCopy : IDisposable
     // Analyzers are disabled: their warnings about a planted bug are irrelevant, and they take a third of the build time.
     private const string FastBuildOptions = "-c Release -v q --nologo -p:TreatWarningsAsErrors=false -p:RunAnalyzers=false";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(15);
+    // These tests run with a low priority, so other tests can slow them down many times over.
+    private static readonly TimeSpan Deadline = TimeSpan.FromHours(1);
 
     private readonly string _root = Directory.CreateTempSubdirectory("pryvd-mutants").FullName;
 

@@ -1,4 +1,5 @@
 using Pryvd.Agent.Core;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
