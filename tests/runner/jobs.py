@@ -22,6 +22,7 @@ UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
 ORDINARY = "Category!=Observers30&Category!=Systemd&Length!=Long"
 QUICK = f"{ORDINARY}&Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers"
 SMOKE_TESTS = "EndToEnd.StoryTests"
+# Its machines and containers need more than one CPU.
 STORY = "test_story.Story"
 # The names and filters of the jobs that plant bugs.
 SHORT_MUTATIONS = {"mutations": "Length!=Long"}
@@ -130,10 +131,9 @@ def packaged_jobs() -> list[Job]:
 def all_jobs() -> Iterator[Job]:
     yield from quick_jobs()
     listing = subprocess.check_output(["/usr/bin/python3", "run.py", "--list"], cwd="tests/machines", text=True)
-    # The story takes longest, so it is the first of the timed jobs.
-    for name, *marks in sorted(map(str.split, listing.splitlines()), key=lambda words: words[0] != STORY):
-        yield machine_job(name, schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
-    for name, mode in (("deploy", Mode.TIMED), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
+    for name, *marks in map(str.split, listing.splitlines()):
+        yield machine_job(name, Mode.ALONE if name == STORY else schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
+    for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
         yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
 

@@ -45,7 +45,7 @@ def seeds(prefix: str, first: int, count: int) -> str:
 SUITES = {
     "backups": Suite("requirement=S5"),
     "databases": Suite(classes("Components.ReplicaTests")),
-    "deploy": Suite(classes("EndToEnd.Deploying."), setup=DOCKER),
+    "deploy": Suite("Category=Docker", setup=DOCKER),
     "docker": Suite(
         classes("Components.ContainerTests", "Components.PartsTests", "ContainerNetworkTests"),
         unit_tests="Category=Containers",

@@ -13,6 +13,9 @@ public sealed class Writers : IAsyncDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
+    // Retries without a delay would take the CPU from a daemon that is starting.
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
+
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly List<long> _acknowledgedAt = [];
@@ -154,7 +157,7 @@ public sealed class Writers : IAsyncDisposable
                     && Stopwatch.GetElapsedTime(started) < Until.DefaultTimeout
                 )
             {
-                await Task.Yield();
+                await Task.Delay(RetryDelay);
             }
             catch (RpcException e)
             {

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Pryv.V1;
 using Pryvd.LogCollection;
-using Pryvd.Tests.Identity;
 using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.LogCollection;
