@@ -105,15 +105,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
                 [.. Nodes.Nodes.OrderBy(node => node.Name == previous.Node == database.KnowsPositionAtRest)]
             );
             await writer.StopAsync();
-            foreach (var copy in await CopiesAsync(database))
-            {
-                await Until.Holds(
-                    $"{copy.Id} has all {writer.Acknowledged.Count} writes that were acknowledged",
-                    async () => (await ReadAsync(database, copy)).IsSupersetOf(writer.Acknowledged),
-                    Timeout
-                );
-            }
-
+            await WaitUntilReplicatedAsync(database, writer.Acknowledged);
             Output.WriteLine(
                 $"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged while each machine and all at once lost their power, and all copies have them"
             );
@@ -123,7 +115,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Kills the machines. The last one is restarted only after writes are accepted again.</summary>
     private async Task LosePowerAsync(IDatabase database, Writer writer, IReadOnlyList<EndToEnd.Harness.Node> victims)
     {
+        // A follower is healthy before it has a position and is recorded as in sync. A failover in between waits for the primary.
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
+        await WaitUntilReplicatedAsync(database, writer.Acknowledged);
+        await WaitUntilInSyncAsync(database);
         var killedAt = Stopwatch.GetTimestamp();
         foreach (var victim in victims)
         {
@@ -141,6 +136,26 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.VotersAsync(3);
         await WaitUntilHealthyAsync(database);
     }
+
+    private async Task WaitUntilReplicatedAsync(IDatabase database, IReadOnlyCollection<long> acknowledged)
+    {
+        foreach (var copy in await CopiesAsync(database))
+        {
+            await Until.Holds(
+                $"{copy.Id} has all {acknowledged.Count} writes that were acknowledged",
+                async () => (await ReadAsync(database, copy)).IsSupersetOf(acknowledged),
+                Timeout
+            );
+        }
+    }
+
+    /// <summary>Only a follower that the leader has recorded as in sync takes over automatically.</summary>
+    private Task WaitUntilInSyncAsync(IDatabase database) =>
+        Until.Holds(
+            $"the followers of {database.Component} are in sync",
+            async () => (await CopiesAsync(database)).All(copy => copy.Role == "primary" || copy.IsInSync),
+            Timeout
+        );
 
     /// <summary>
     /// S5: both databases are backed up during writes. The restore gives the primary the backup's data, and followers with newer
@@ -245,13 +260,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
             () => Task.FromResult(writer.Acknowledged.Count > 9),
             Timeout
         );
-
-        // Only a follower that the leader has recorded as in sync takes over automatically.
-        await Until.Holds(
-            $"the followers of {database.Component} are in sync",
-            async () => (await CopiesAsync(database)).All(copy => copy.Role == "primary" || copy.IsInSync),
-            Timeout
-        );
+        await WaitUntilInSyncAsync(database);
         var killedAt = Stopwatch.GetTimestamp();
         NodeProcesses.KillAll(victim);
         var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout));

@@ -52,7 +52,14 @@ internal sealed class Redis : IDatabase
         using var reader = new StreamReader(client.GetStream(), Encoding.ASCII);
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"AUTH {Password}\r\nSMEMBERS numbers\r\n"));
         await reader.ReadLineAsync();
-        var count = int.Parse((await reader.ReadLineAsync())![1..], CultureInfo.InvariantCulture);
+        var header = await reader.ReadLineAsync();
+        if (header is not ['*', .. var length])
+        {
+            // For example, a follower answers LOADING while it reads the primary's data.
+            throw new IOException($"Redis answered '{header}'.");
+        }
+
+        var count = int.Parse(length, CultureInfo.InvariantCulture);
         var numbers = new HashSet<long>();
         for (var i = 0; i < count; i++)
         {
