@@ -160,17 +160,33 @@ def old_disk_image_before_failover(shop: Shop) -> None:
     old_disk_image(shop, returns_at_once=True)
 
 
-def cut_during_rewind(shop: Shop) -> None:
+def begin_rewind(shop: Shop) -> Machine:
+    """Returns the former primary while it is being rewound."""
     old = shop.primary
     old.cut_power()
     await_failover(shop, old)
     old.power_on()
     marker = f"{old.data}/pryvd/homes/shop.db/*/pryvd-replica/rewinding"
     old.shell(f"timeout 90 sh -c 'until ls {marker} 2>&1; do sleep 0.02; done'; sync {marker}")
+    return old
+
+
+def cut_during_rewind(shop: Shop) -> None:
+    old = begin_rewind(shop)
     old.cut_power()
     old.power_on()
     shop.settle()
-    assert "retired" in shop.any.pryvd("data", "list", "shop.db")
+    assert shop.retired_copies()
+
+
+def stop_during_rewind(shop: Shop) -> None:
+    """An update or a reboot stops a former primary just after a switchover. It must not have to copy the database again."""
+    before = shop.retired_copies()
+    old = begin_rewind(shop)
+    entry_point, *_ = sorted(set(map(int, run("pgrep", "-f", "pryvd-postgres.sh start").split())) & set(old.processes()))
+    os.kill(entry_point, signal.SIGINT)
+    shop.settle()
+    assert shop.retired_copies() <= before
 
 
 ALL = [
@@ -188,4 +204,5 @@ ALL = [
     old_disk_image_before_failover,
     crash_primary,
     cut_during_rewind,
+    stop_during_rewind,
 ]

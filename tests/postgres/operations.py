@@ -46,8 +46,9 @@ def switchover(shop: Shop) -> None:
 
 
 def change_setting(shop: Shop) -> None:
-    before = shop.primary
+    before, retired = shop.primary, shop.retired_copies()
     shop.apply(work_mem="7MB")
+    assert shop.retired_copies() <= retired, "a replica has copied the database again"
     assert shop.primary != before and shop.query("show work_mem") == [("7MB",)]
 
 

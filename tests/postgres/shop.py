@@ -1,5 +1,6 @@
 """A compose project with PostgreSQL on the machines of the lab."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -84,6 +85,10 @@ class Shop:
     @property
     def primary(self) -> Machine:
         return self.holding("primary")[0]
+
+    def retired_copies(self) -> set[str]:
+        copies = json.loads(self.any.pryvd("data", "list", "shop.db", "-o", "json"))["copies"]
+        return {copy["id"] for copy in copies if copy["role"] == "retired"}
 
     def is_settled(self) -> bool:
         instances = self.instances()

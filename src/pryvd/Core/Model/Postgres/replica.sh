@@ -343,6 +343,8 @@ rewind() {
 
     # Before PostgreSQL 16, pg_rewind sees the new timeline only after a checkpoint.
     sql_primary checkpoint
+    # After an interrupted rewind, the whole database must be copied again. A stop therefore waits for it.
+    trap '' TERM
     forget joined
     record rewinding
     rm -f "$PGDATA/standby.signal" "$REPLICA_ARCHIVE"/*.{gz,raw}
@@ -356,6 +358,7 @@ rewind() {
     record rewound
     forget stalled
     forget rewinding
+    trap - TERM
 }
 
 prepare_follower() {
@@ -567,7 +570,9 @@ start() {
     fi
     [[ $role == follower || -s $PGDATA/PG_VERSION || -e $state/copying ]] || initialize
     "${as_owner[@]}" bash "$0" prepare "${options[@]}" &
-    wait $!
+    child=$!
+    trap 'kill -TERM $child || true; await_child || true; exit 143' INT TERM
+    wait $child
 
     mapfile -t required < "$run/options"
     docker-entrypoint.sh postgres "${options[@]}" "${required[@]}" &
