@@ -1,5 +1,7 @@
 using Grpc.Core;
+using Pryvd.Api;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Network;
 using Pryvd.Specs;
 using Pryvd.Tests.Commands;
@@ -38,6 +40,24 @@ public sealed class SeparatePartTests
         Assert.Equal(after["db.shop.db.internal"], after["db.shop.internal"]);
     }
 
+    [Theory]
+    [InlineData("replicas: 3")]
+    [InlineData("replicas: 1")]
+    public void Adding_the_line_keeps_every_route(string replicas)
+    {
+        const string Routes = """
+            ports: { pg: { part: db, port: 5432 }, web: { part: web, port: 80 } }
+            routes: { shop.example: web, www.example: { redirect: shop.example }, db.example: pg }
+            """;
+        var file = Edit("ports: { pg: { part: db, port: 5432, node: 5432 } }", Routes);
+        _cluster.Deploy(file.Replace("replicas: 3", replicas, StringComparison.Ordinal));
+
+        Assert.Equal(
+            [("db.example", ""), ("shop.example", ""), ("www.example", "shop.example")],
+            RouteTable.Build(_cluster.State).Select(route => (route.Host, route.Redirect))
+        );
+    }
+
     [Fact]
     public void A_version_from_before_the_line_keeps_using_the_moved_data()
     {
@@ -71,6 +91,29 @@ public sealed class SeparatePartTests
         deletion.DeleteComponent.Data = DataRetention.Purged.Word();
         _cluster.Apply(deletion);
         Assert.NotEqual(0, Running.EmptyFrom("shop.db"));
+    }
+
+    [Fact]
+    public void A_deleted_project_is_listed_with_the_nodes_and_the_expiry_of_its_database()
+    {
+        _cluster.Deploy(ShopCluster.File);
+        var primary = _cluster.Primary;
+        var deletion = ComponentCommandBuilder.Delete("shop");
+        deletion.DeleteComponent.Data = DataRetention.Expires.Word();
+        _cluster.Apply(deletion);
+        Assert.Equal(3, VersionMessages.ToProto(_cluster.State, "shop", new Pryv.V1.ReadInfo())!.Deleted.Nodes.Count);
+        _cluster.Settle();
+
+        var listed = Assert.Single(VersionMessages.Deleted(_cluster.State));
+        Assert.Equal(("shop", 3), (listed.Name, listed.Nodes.Count));
+        var home = new DataCopy
+        {
+            Node = primary.Node,
+            Instance = primary.Instance,
+            Folder = "homes/shop.db/0",
+            Role = CopyRole.Home,
+        };
+        Assert.Equal(listed.EndsMs, CopyPolicy.Describe(home, _cluster.State, nowMs: 0).ExpiresMs);
     }
 
     [Theory]

@@ -73,6 +73,7 @@ internal static class VersionMessages
     public static IEnumerable<Pryv.V1.DeletedComponent> Deleted(ClusterState state) =>
         state
             .Running.Deleted.Values.Where(item => state.Running.Versions.ForComponent(item.Name).Count > 0)
+            .Where(item => SeparateParts.DeletionOf(state.Running, item.Name) == item)
             .Select(item => ToProto(state, item));
 
     private static Pryv.V1.DeletedComponent ToProto(ClusterState state, DeletedComponent item) =>
@@ -85,7 +86,10 @@ internal static class VersionMessages
             Nodes =
             {
                 state
-                    .Running.OrphanedHomes.Values.Where(home => home.Instance.Component == item.Name)
+                    .Running.OrphanedHomes.Values.Where(home =>
+                        home.Instance.Component == item.Name
+                        || SeparateParts.DeletionOf(state.Running, home.Instance.Component) == item
+                    )
                     .Select(home => state.Nodes.Find(home.Node)?.Name)
                     .OfType<string>()
                     .Distinct(),
@@ -103,7 +107,8 @@ internal static class VersionMessages
             Nodes =
             {
                 state
-                    .Running.Assignments.ForComponent(component.Name)
+                    .Running.WithDerived(component)
+                    .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
                     .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true })
                     .Select(assignment => state.Nodes.Find(assignment.Node)?.Name)
                     .OfType<string>()

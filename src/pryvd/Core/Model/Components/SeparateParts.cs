@@ -23,7 +23,13 @@ public static class SeparateParts
         }
 
         var rest = Select(whole, [.. whole.Parts.Where(part => !isSeparate(part))]);
-        rest = rest with { Hooks = whole.Hooks.Except(separate.SelectMany(item => item.Hooks)).ToDictionary() };
+
+        // The project keeps the routes and hooks that belong to no part, such as redirects.
+        rest = rest with
+        {
+            Routes = [.. whole.Routes.Except(separate.SelectMany(item => item.Routes))],
+            Hooks = whole.Hooks.Except(separate.SelectMany(item => item.Hooks)).ToDictionary(),
+        };
         return WithParts(whole, [rest]) with { Separate = separate, Count = rest.Parts.Count == 0 ? 0 : whole.Count };
     }
 
@@ -51,6 +57,16 @@ public static class SeparateParts
             .Select(name => FindStored(running, owner, name[prefix.Length..]))
             .OfType<ComponentSpec>();
     }
+
+    /// <summary>
+    /// Returns the deletion that decides how long a component's data stays, or null. A separate part is restored and purged with
+    /// its deleted owner.
+    /// </summary>
+    public static DeletedComponent? DeletionOf(ComponentTables running, string component) =>
+        running.Versions.ForComponent(component) is [.., { Spec: { IsSeparatePart: true } part }]
+        && running.Deleted.GetValueOrDefault(part.Owner) is { } owner
+            ? owner
+            : running.Deleted.GetValueOrDefault(component);
 
     /// <summary>Whether a separate part has yet to take its folders out of this instance's data folder.</summary>
     public static bool IsHandingOver(ComponentTables running, Assignment owner) =>

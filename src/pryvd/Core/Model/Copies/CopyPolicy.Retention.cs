@@ -125,7 +125,7 @@ public static partial class CopyPolicy
 
         if (state.Running.Assignments.Find(instance) is null)
         {
-            var endsMs = state.Running.Deleted.GetValueOrDefault(instance.Component)?.ExpiresMs;
+            var endsMs = SeparateParts.DeletionOf(state.Running, instance.Component)?.ExpiresMs;
             return copy with { Reason = CopyReason.Unassigned, ExpiresMs = endsMs > 0 ? endsMs : null };
         }
 
