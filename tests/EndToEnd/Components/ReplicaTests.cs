@@ -139,7 +139,12 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task WaitUntilReplicatedAsync(IDatabase database, IReadOnlyCollection<long> acknowledged)
     {
-        foreach (var copy in await CopiesAsync(database))
+        var copies = await Until.Found(
+            $"the copies of {database.Component} are listed",
+            async () => await CopiesAsync(database) is { Count: > 1 } listed ? listed : null,
+            Timeout
+        );
+        foreach (var copy in copies)
         {
             await Until.Holds(
                 $"{copy.Id} has all {acknowledged.Count} writes that were acknowledged",
@@ -153,7 +158,9 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     private Task WaitUntilInSyncAsync(IDatabase database) =>
         Until.Holds(
             $"the followers of {database.Component} are in sync",
-            async () => (await CopiesAsync(database)).All(copy => copy.Role == "primary" || copy.IsInSync),
+            async () =>
+                await CopiesAsync(database) is { Count: > 1 } copies
+                && copies.All(copy => copy.Role == "primary" || copy.IsInSync),
             Timeout
         );
 
