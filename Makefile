@@ -158,7 +158,7 @@ e2e-systems: packages
 	for suite in bookworm trixie sid; do bash tests/machines/machine.sh tree $(abspath $(MACHINES))/$$suite $$suite || exit 1; done
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_systems$(addprefix .,$(ONLY))
 
-# Runs the tests of copies and backups with the newest supported restic, and without rsync. Requires root.
+# Runs the tests of copies and backups with the newest supported restic. Requires root.
 e2e-copies: $(if $(MADE),,build needs)
 	sh tests/machines/install.sh
 	CONFIGURATION=$(CONFIGURATION) bash tests/copies.sh $(abspath $(MACHINES))/sid

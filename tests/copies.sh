@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# copies.sh SID_TREE: runs the tests of copies and backups with the restic of Debian sid, and without rsync. The other tests use the
-# host's restic. The programs are replaced only in a mount namespace. RESTIC names another program. Requires root on Debian.
+# copies.sh SID_TREE: runs the tests of copies and backups with the restic of Debian sid. The other tests use the
+# host's restic. The program is replaced only in a mount namespace. RESTIC names another program. Requires root on Debian.
 set -euo pipefail
 script=$(realpath "$0")
 cd "$(dirname "$script")/.."
@@ -24,7 +24,6 @@ inside() {
   [ "$(readlink /proc/self/ns/mnt)" != "$2" ] || { echo "The tests must run in their own mount namespace." >&2; exit 1; }
   ip link set lo up
   mount --bind "$1" "$(command -v restic)"
-  ! command -v rsync >/dev/null || mount --bind /dev/null "$(command -v rsync)"
   restic version
   export PRYVD_REQUIRE_ALL=1
   # shellcheck disable=SC2086 # word splitting is intended

@@ -2,7 +2,7 @@
 # Installs the third-party programs that tests use, unless they are already installed:
 # - gRPC clients, a YAML 1.1 parser, dig, promtool, sshd and chromium, to test the daemon's interfaces and the dashboard;
 # - redis-server, PostgreSQL, MariaDB, LMDB, LevelDB and nginx, which run as components;
-# - podman for containers, restic for backups, and rsync for copying homes.
+# - podman for containers, restic for backups, and rsync for the imports in the manual.
 set -eu
 
 node_client="$(cd "$(dirname "$0")" && pwd)/Pryvd.Tests/Outside/node"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# releases.sh FOLDER [VERSION]: builds all earlier releases, or only VERSION, from their commits into FOLDER/VERSION, unless they
+# releases.sh FOLDER [VERSION]: builds the last two releases, or only VERSION, from their commits into FOLDER/VERSION, unless they
 # exist. The upgrade tests start from them. Exits with 2 if the clone lacks a commit.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -21,6 +21,6 @@ while read -r version commit; do
   cp -r "$sources/src/pryvd/bin/Release/net10.0" "$into/$version"
   rm -rf "$sources"
 done <<'RELEASES'
-0.4 653fd507
 0.5 5b14760d
+0.6 3dac8157
 RELEASES

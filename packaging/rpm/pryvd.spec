@@ -18,7 +18,6 @@ Summary: Cluster daemon for services that keep state
 License: BSD-3-Clause AND MIT AND Apache-2.0
 Group: System Environment/Daemons
 Requires: systemd
-Suggests: rsync
 Requires: libsqlite3.so.0()(64bit)
 # Fedora and openSUSE use different package names.
 Requires: (sqlite-libs >= 3.28 or libsqlite3-0 >= 3.28)

@@ -4,7 +4,6 @@ The operator types the commands of the tutorial and the guides on a laptop (stor
 story/exceptions.py lists what differs from a real installation.
 STEPS="deploy reboots" runs only these steps after the first day, and TRANSCRIPT=1 prints each command with its output.
 With "upgrade", the shop starts on the previous release with a standby, and the steps from "reboots" on need "replicas" first.
-"staging" then also needs "reboots", which upgrades the guards.
 """
 
 import concurrent.futures
@@ -124,14 +123,11 @@ class Story(OnMachines):
 
     def failing_orders(self) -> Allowed:
         """Deploys a version that passes its health check and fails every order."""
-        web, compose = self.stage.project / "app/web.py", self.stage.project / "compose.yaml"
-        good, project = web.read_text(), compose.read_text()
+        web = self.stage.project / "app/web.py"
+        good = web.read_text()
         web.write_text(good.replace("insert into orders", "insert into no_such_table"))
-        if "upgrade" in self.steps:  # Only new projects have this setting by default.
-            compose.write_text(project.replace("\nx-pryvd:\n", "\nx-pryvd:\n  update: { watch_requests: true }\n"))
         self.assertRegex(self.apply(code=1), r"% .* got a server error .* against .* %")
         web.write_text(good)
-        compose.write_text(project)
         first_failure = min(order.sent for order in self.stage.customer.orders() if "no_such_table" in order.error)
         rollback = max(self.laptop.json("component", "history", "shop")["versions"], key=lambda version: version["version"])
         self.assertLess(timestamp(rollback["time"]) - first_failure, BAD_VERSION)

@@ -65,7 +65,7 @@ class Story:
 
     def install(self):
         self.assertEqual("cgroup2fs\n", self.console.run("stat", "-fc", "%T", "/sys/fs/cgroup").stdout)
-        versions = self.console.run("dpkg-query", "-Wf", "${Package} ${Version}, ", "systemd", "libc6", "rsync", "restic").stdout
+        versions = self.console.run("dpkg-query", "-Wf", "${Package} ${Version}, ", "systemd", "libc6", "restic").stdout
         self.measured(f"versions in {self.SUITE}", versions.rstrip(", "))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(self.install_package, self.site.machines, ("new", "new", "old")))

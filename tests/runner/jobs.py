@@ -10,7 +10,7 @@ from .job_runner import CPUS, Job, Limit, Mode
 from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
-PREVIOUS_RELEASE = "5b14760d"
+PREVIOUS_RELEASE = "3dac8157"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"
@@ -42,7 +42,7 @@ MACHINES = Job(
 )
 STORY_FILES = Job(
     "story-files",
-    "bash tests/machines/story/prepare.sh out/machines; install -D out/machines/released/publish/pryvd out/releases/0.5/pryvd",
+    "bash tests/machines/story/prepare.sh out/machines; install -D out/machines/released/publish/pryvd out/releases/0.6/pryvd",
     after=(MACHINES.name,),
 )
 RELEASES = Job("releases", "tests/releases.sh out/releases", after=(STORY_FILES.name,))

@@ -7,7 +7,7 @@ namespace EndToEnd.Components;
 /// <summary>S8, M13: a standby that the previous release made stays up to date during and after an upgrade.</summary>
 public sealed class StandbyUpgradeTests(ITestOutputHelper output) : StandbyDatabaseTest(output)
 {
-    [LabTheory("rsync")]
+    [LabTheory]
     [InlineData("home")]
     [InlineData("standby")]
     [Trait("Length", "Long")]
@@ -31,8 +31,6 @@ public sealed class StandbyUpgradeTests(ITestOutputHelper output) : StandbyDatab
             await node.StartAsync();
             await RequireSyncsAsync(pair);
         }
-
-        Assert.True(Directory.Exists($"{pair.Home.DataDir}/manifests/db:0"), "the upgraded nodes still use rsync");
     }
 
     /// <summary>The standby has two trees that take turns, so three syncs include an update of each.</summary>

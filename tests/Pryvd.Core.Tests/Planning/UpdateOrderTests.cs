@@ -22,15 +22,14 @@ public sealed class UpdateOrderTests
     [Fact]
     public void A_routed_service_without_data_starts_first_only_in_a_new_project_and_from_then_on()
     {
-        var first = UpdateOrders.WithComposeDefaults(Project(Web), current: null, isSupported: true);
+        var first = UpdateOrders.WithComposeDefaults(Project(Web), current: null);
         Assert.True(first.Parts[0].StartsFirst);
         Assert.True(StartsFirst(Web, current: first));
         Assert.False(StartsFirst(Web, current: Project(Web)));
         Assert.True(StartsFirst(Web with { UpdateOrder = UpdateOrder.StartFirst }, current: Project(Web)));
         Assert.False(StartsFirst(Web with { UpdateOrder = UpdateOrder.StopFirst }));
         Assert.False(StartsFirst(Web with { Folders = new Dictionary<string, string> { ["/uploads"] = "uploads" } }));
-        Assert.False(UpdateOrders.WithComposeDefaults(Project(Web) with { Routes = [] }, null, true).Parts[0].StartsFirst);
-        Assert.False(UpdateOrders.WithComposeDefaults(first, null, isSupported: false).Parts[0].StartsFirst);
+        Assert.False(UpdateOrders.WithComposeDefaults(Project(Web) with { Routes = [] }, null).Parts[0].StartsFirst);
     }
 
     [Fact]
@@ -107,7 +106,7 @@ public sealed class UpdateOrderTests
         };
 
     private static bool StartsFirst(ComponentSpec web, ComponentSpec? current = null) =>
-        UpdateOrders.WithComposeDefaults(Project(web), current, isSupported: true).Parts[0].StartsFirst;
+        UpdateOrders.WithComposeDefaults(Project(web), current).Parts[0].StartsFirst;
 
     private IEnumerable<string> Gaps(ComponentSpec spec) => UpdateOrders.FindGaps(_world.State.Running, spec);
 

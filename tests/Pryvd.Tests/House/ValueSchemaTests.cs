@@ -19,7 +19,7 @@ public sealed class ValueSchemaTests
         Assert.Empty(found);
     }
 
-    /// <summary>"Until 0.7:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
+    /// <summary>"Until 0.8:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
     [Fact]
     public void Compatibility_code_is_removed_in_the_version_that_it_names()
     {
@@ -36,12 +36,11 @@ public sealed class ValueSchemaTests
             .Sources("src")
             .SelectMany(f =>
                 Regex
-                    .Matches(File.ReadAllText(f), @"[Uu]ntil (\d+\.\d+):")
+                    .Matches(File.ReadAllText(f), @"[Uu]ntil[\s/]+(?:version[\s/]+)?(\d+\.\d+)[:.,]\s")
                     .Select(marker => (File: Name(f), Version: Version.Parse(marker.Groups[1].Value)))
             )
             .ToList();
 
-        Assert.NotEmpty(markers);
         Assert.DoesNotContain(markers, marker => marker.Version <= present);
     }
 

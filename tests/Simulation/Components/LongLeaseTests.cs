@@ -94,17 +94,17 @@ public sealed class LongLeaseTests
     }
 
     [Fact]
-    public void An_isolated_instance_gets_its_stop_signal_and_the_lease_does_not_delay_the_failover()
+    public void An_isolated_instance_runs_until_its_lease_ends_and_the_lease_does_not_delay_the_failover()
     {
         var run = CreateRun(1, drift: 0);
         var home = IsolateHome(run);
         run.Advance(84_000);
         Assert.Equal([home], run.Running(Db));
 
-        run.Advance(10_000);
-        Assert.Equal(RunEndCause.Stopped, Assert.Single(home.Guard.All).End?.Cause);
+        run.Advance(14_000);
+        Assert.Empty(home.Alive);
 
-        run.Advance(32_000);
+        run.Advance(28_000);
         Assert.NotEqual(home, Assert.Single(run.Running(Db)));
     }
 

@@ -17,8 +17,9 @@ public sealed class UpgradeTests
 
     [Theory]
     [Trait("Length", "Slow")]
-    [InlineData(CommandVersions.Fourth)]
+    [InlineData(CommandVersions.Sixth)]
     [InlineData(CommandVersions.Fifth)]
+    [InlineData(CommandVersions.Fourth)]
     [InlineData(CommandVersions.Third)]
     [InlineData(CommandVersions.Second)]
     public void No_command_of_the_newer_version_reaches_a_node_that_does_not_know_it(uint from)

@@ -1,6 +1,6 @@
 namespace Simulation.Data;
 
-/// <summary>The content of a folder at one moment. It stands in for rsync, for restic and for the image of a disk.</summary>
+/// <summary>The content of a folder at one moment. It stands in for a copy, for restic and for the image of a disk.</summary>
 internal sealed class FolderImage
 {
     private readonly List<(string Name, byte[]? Content)> _entries = [];

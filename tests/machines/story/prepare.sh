@@ -4,7 +4,7 @@
 set -euo pipefail
 out=$(realpath -m "$1")
 cd "$(dirname "$0")/../../.."
-version=0.5.0 commit=5b14760d
+version=0.6.0 commit=3dac8157
 
 # The release's own Makefile builds its package. Trimming and ahead-of-time compilation are left out, because they take minutes.
 build_release() (
@@ -18,7 +18,7 @@ build_release() (
   git archive "$commit" | tar -x -C "$sources"
   rm -rf "$out/released"
   MAKEFLAGS='' PRYVD_VERSION=$version SOURCE_DATE_EPOCH=$(git log -1 --format=%ct "$commit") make -C "$sources" deb OUT="$out/released" \
-    PUBLISH="-p:PublishTrimmed=false -p:PublishReadyToRun=false -p:PublishReadyToRunComposite=false -p:TieredCompilationQuickJit=true"
+    MANAGED=1 PUBLISH="-p:PublishTrimmed=false -p:PublishReadyToRun=false -p:PublishReadyToRunComposite=false -p:TieredCompilationQuickJit=true"
 )
 
 build_release &

@@ -75,7 +75,7 @@ class Stage:
         return [f"root@{machine.name}" for machine in self.machines]
 
     def use_standby(self) -> None:
-        """Rewrites the project for release 0.5, which protects all volumes with a standby."""
+        """Rewrites the project so that a standby protects all volumes."""
         compose = self.project / "compose.yaml"
         text = re.sub(r" +x-pryvd: \{ (replicas|cache):.*\n", "", compose.read_text())
         compose.write_text(text.replace("\nx-pryvd:\n", "\nx-pryvd:\n  home: standby\n  standby: 10s\n"))

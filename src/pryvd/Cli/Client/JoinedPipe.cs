@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Opens the standard streams when the parent process supplies non-blocking pipes or sockets, as rsync does.</summary>
+/// <summary>Opens the standard streams when the parent process supplies non-blocking pipes or sockets.</summary>
 internal static class JoinedPipe
 {
     private const int StandardInput = 0;

@@ -8,7 +8,7 @@ using Pryvd.Cli.Parsing;
 namespace Pryvd.Cli.Verbs;
 
 /// <summary>
-/// A replacement for ssh in programs such as rsync: connects standard input and output to a process on another node.
+/// A replacement for ssh in programs such as restic: connects standard input and output to a process on another node.
 /// </summary>
 internal static class StreamVerb
 {

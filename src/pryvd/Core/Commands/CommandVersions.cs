@@ -13,7 +13,7 @@ public static class CommandVersions
     /// The highest command set version that this program supports. The node stops applying the log at a command that requires a
     /// higher version.
     /// </summary>
-    public const uint Known = Sixth;
+    public const uint Known = Seventh;
 
     /// <summary>
     /// The version that a new cluster starts with, so that nodes of the first release can join. It is raised when a command first
@@ -39,6 +39,9 @@ public static class CommandVersions
     /// <summary>Version 6 of the Raft command set, which adds the features introduced after release 0.5.</summary>
     public const uint Sixth = 6;
 
+    /// <summary>Version 7 of the Raft command set, which adds the features introduced after release 0.6.</summary>
+    public const uint Seventh = 7;
+
     /// <summary>
     /// Returns the lowest cluster version that can apply the command. This is the highest version that any of its fields, values,
     /// settings or component keys needs.
@@ -63,7 +66,7 @@ public static class CommandVersions
     /// The oldest command set version that can share a cluster with this release. Older clusters must upgrade to an intermediate
     /// release first.
     /// </summary>
-    public const uint MinCompatible = Fifth;
+    public const uint MinCompatible = Sixth;
 
     /// <summary>
     /// Returns the cluster version at which the command also has its optional effects. For example, only newer versions keep a
@@ -73,7 +76,7 @@ public static class CommandVersions
         command.CommandCase is Case.PutComponent or Case.DeleteComponent or Case.RemoveUsers
         || command.PutJob is { Users.Count: > 0 }
         || ChangesHistory(command)
-            ? Math.Max(Sixth, RequiredBy(command))
+            ? Math.Max(Seventh, RequiredBy(command))
             : RequiredBy(command);
 
     /// <summary>

@@ -73,28 +73,14 @@ internal static class ComponentRequests
 
     private static ComponentSpec WithComposeDefaults(ClusterState state, ComponentSpec spec)
     {
-        var isSupported = Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Fifth) is null;
-        if (!isSupported)
-        {
-            // Removes the private network settings that the compose import may have added, because version 0.4 nodes do not
-            // understand them. This compatibility code is needed until version 0.6.
-            spec = spec with
-            {
-                Parts = [.. spec.Parts.Select(part => part with { Networks = [] })],
-                Ports = [.. spec.Ports.Select(port => port with { Exposure = PortExposure.Default })],
-            };
-        }
-
         var current = state.Running.Components.GetValueOrDefault(spec.Name) is { } stored
             ? SeparateParts.Join(stored.Spec)
             : null;
-        return ImageChecks.WithoutHarmful(UpdateOrders.WithComposeDefaults(spec, current, isSupported), current);
+        return ImageChecks.WithoutHarmful(UpdateOrders.WithComposeDefaults(spec, current), current);
     }
 
     private static ComponentSpec WithComposeRouting(ClusterState state, ComponentSpec spec) =>
-        Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Sixth) is null
-            ? ComposeRouting.WithDefaults(spec, state.Running.Components.GetValueOrDefault(spec.Name)?.Spec)
-            : ComposeRouting.ForOlderNodes(spec);
+        ComposeRouting.WithDefaults(spec, state.Running.Components.GetValueOrDefault(spec.Name)?.Spec);
 
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>

@@ -19,10 +19,10 @@ internal static class GuardFrames
     /// </summary>
     public const int Version = 9;
 
-    /// <summary>
-    /// The first protocol version in which the guard process runs short commands and stores each process's stop settings. Until
-    /// 0.6: older guard processes must be supported. Release 0.1 uses protocol version 1, and release 0.2 uses version 4.
-    /// </summary>
+    /// <summary>The oldest protocol version, that of release 0.4, with which the daemon starts instances.</summary>
+    public const int MinVersion = 7;
+
+    /// <summary>The first protocol version in which the guard process runs short commands and stores stop settings.</summary>
     public const int WithCommands = 2;
 
     /// <summary>The first protocol version in which the guard process starts containers and runs commands in them.</summary>
@@ -34,12 +34,6 @@ internal static class GuardFrames
     /// </summary>
     public const int WithConfinement = 5;
 
-    /// <summary>
-    /// The first protocol version that supports instances made up of several programs (parts). It also supports granting Linux
-    /// capabilities to programs.
-    /// </summary>
-    public const int WithParts = 6;
-
     /// <summary>The first protocol version that supports freezing instances briefly.</summary>
     public const int WithFreezing = 7;
 
@@ -48,12 +42,6 @@ internal static class GuardFrames
     /// another user.
     /// </summary>
     public const int WithTerminals = 7;
-
-    /// <summary>
-    /// The first protocol version that supports custom systemd settings, and containers with terminals, fixed addresses or
-    /// network shares.
-    /// </summary>
-    public const int WithOwnSettings = 7;
 
     /// <summary>The first protocol version that can run a cloned component isolated from the network.</summary>
     public const int WithIsolation = 8;

@@ -118,7 +118,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
                 && part.Folders[target] == outer + target[above.TrimEnd('/').Length..]
             );
 
-    // Matches the number that tells apart data folders with the same name. Until version 0.4, folders were named after the last
+    // Matches the number that tells apart data folders with the same name. Before version 0.4, folders were named after the last
     // segment of their path, so names could repeat.
     [GeneratedRegex("-[0-9]+$", RegexOptions.CultureInvariant)]
     private static partial Regex NumericSuffix();

@@ -183,7 +183,7 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!, "*copy*"));
     }
 
-    /// <summary>rsync sets the owner of each file immediately, while it still writes other files in the same folder.</summary>
+    /// <summary>The receiver sets the owner of each file immediately, while it still writes other files in the same folder.</summary>
     [Fact]
     public void Only_the_daemon_can_enter_the_folder_of_a_copy_also_of_one_that_an_earlier_version_began()
     {

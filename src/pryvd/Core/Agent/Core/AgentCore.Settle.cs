@@ -10,9 +10,6 @@ public sealed partial class AgentCore
     private const int RunsReserved = 64;
     private const int ShortenRetryMs = 2_000;
 
-    /// <summary>The guard gets this much time to stop a process before its lease expires, so that it records the cause.</summary>
-    private const int GuardStopMs = 500;
-
     /// <summary>
     /// Maximum number of steps for one instance in one reconciliation pass. More steps mean that two rules contradict each other.
     /// </summary>
@@ -51,7 +48,6 @@ public sealed partial class AgentCore
                 RenewLease(reconciled);
                 LiftLease(RuntimeOf(instance));
                 ShortenLease(RuntimeOf(instance));
-                StopBeforeLeaseEnds(RuntimeOf(instance));
                 SyncStopPolicy(RuntimeOf(instance));
                 StartChecks(RuntimeOf(instance));
                 NotifyReload(RuntimeOf(instance));
@@ -419,29 +415,6 @@ public sealed partial class AgentCore
             f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs })
         );
         _listAtMs = Math.Min(_listAtMs, _nowMs + ListRetryMs);
-    }
-
-    /// <summary>Until 0.7: sends the stop signal before a lease expires, because a guard of 0.5 only kills the process.</summary>
-    private void StopBeforeLeaseEnds(InstanceRuntime runtime)
-    {
-        if (
-            runtime is not { Lease: { } lease, Current: { LeaseEndBootMs: { } endMs } run }
-            || runtime.StopRequested.Contains(run.Run)
-        )
-        {
-            return;
-        }
-
-        var stopAtMs = LeaseStop.SignalAtMs(endMs, lease.TtlMs, StopOf(runtime).GraceMs) + GuardStopMs;
-        if (_nowMs >= stopAtMs)
-        {
-            Stop(runtime, run.Run, "its lease is about to expire", isUnhealthy: false);
-            Wake(_nowMs);
-        }
-        else
-        {
-            Wake(stopAtMs ?? long.MaxValue);
-        }
     }
 
     private void StartChecks(InstanceRuntime runtime)

@@ -17,14 +17,4 @@ internal static class ComposeRouting
             }
             : spec;
     }
-
-    /// <summary>Until 0.7: leaves out what Traefik's labels add to routes, so that such files still apply beside nodes of 0.5.</summary>
-    public static ComponentSpec ForOlderNodes(ComponentSpec spec) =>
-        spec with
-        {
-            Routes =
-            [
-                .. spec.Routes.Select(route => route.Port.Length > 0 ? route with { IsSticky = false, Redirect = "" } : route),
-            ],
-        };
 }

@@ -11,21 +11,12 @@ public static class UpdateOrders
     /// service that stops first is left as it is, because it may not tolerate two processes at once.
     /// </summary>
     /// <param name="current">The spec stored in the cluster, or null for a new project.</param>
-    /// <param name="isSupported">
-    /// Whether all nodes support the 'update_order' setting. If not, each service's old process is stopped before its new one
-    /// starts.
-    /// </param>
-    public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current, bool isSupported)
+    public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current)
     {
         return spec.Parts.Count == 0 ? WithOrder(spec) : spec with { Parts = [.. spec.Parts.Select(WithOrder)] };
 
         ComponentSpec WithOrder(ComponentSpec process)
         {
-            if (!isSupported)
-            {
-                return process with { UpdateOrder = UpdateOrder.Default };
-            }
-
             var before = current?.ProcessSpecs.FirstOrDefault(other => other.Name == process.Name);
             var startsFirst =
                 process is { UpdateOrder: UpdateOrder.Default, Image: not null, Network: "" }

@@ -175,12 +175,14 @@ internal static class Codecs
     /// <param name="third">Keywords added in 0.3.</param>
     /// <param name="fourth">Keywords added in 0.4.</param>
     /// <param name="fifth">Keywords added in 0.5.</param>
+    /// <param name="sixth">Keywords added in 0.6.</param>
     public static FieldCodec<T> Choice<T>(
         string first = "",
         string second = "",
         string third = "",
         string fourth = "",
-        string fifth = ""
+        string fifth = "",
+        string sixth = ""
     )
         where T : struct, Enum =>
         new ScalarCodec<T>(
@@ -191,7 +193,7 @@ internal static class Codecs
             (row, name, value) => row.Text(name, ComponentEnumNames.WordOf(value))
         )
         {
-            Known = new ValuesByRelease(first, second, third, fourth, fifth),
+            Known = new ValuesByRelease(first, second, third, fourth, fifth, sixth),
         };
 
     private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) =>

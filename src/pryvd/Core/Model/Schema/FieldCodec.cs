@@ -72,7 +72,15 @@ internal sealed class ScalarCodec<T>(
 /// <param name="third">The allowed values that pryvd 0.3 added.</param>
 /// <param name="fourth">The allowed values that pryvd 0.4 added.</param>
 /// <param name="fifth">The allowed values that pryvd 0.5 added.</param>
-internal sealed class ValuesByRelease(string first, string second = "", string third = "", string fourth = "", string fifth = "")
+/// <param name="sixth">The allowed values that pryvd 0.6 added.</param>
+internal sealed class ValuesByRelease(
+    string first,
+    string second = "",
+    string third = "",
+    string fourth = "",
+    string fifth = "",
+    string sixth = ""
+)
 {
     private readonly string[][] _releases =
     [
@@ -81,6 +89,7 @@ internal sealed class ValuesByRelease(string first, string second = "", string t
         third.Split(' '),
         fourth.Split(' '),
         fifth.Split(' '),
+        sixth.Split(' '),
     ];
 
     public uint RequiredVersion(string value, uint newest) =>

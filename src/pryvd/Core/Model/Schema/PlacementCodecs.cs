@@ -164,8 +164,8 @@ internal static class PlacementCodecs
             // literal host name.
             .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3)
             .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }, since: 5)
-            .AddStored("sticky", Codecs.Flag, r => r.IsSticky, (r, isSticky) => r with { IsSticky = isSticky })
-            .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }),
+            .AddStored("sticky", Codecs.Flag, r => r.IsSticky, (r, isSticky) => r with { IsSticky = isSticky }, since: 6)
+            .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }, since: 6),
         new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
         route => (route.Host + route.Path, WriteRoute(route))

@@ -298,7 +298,8 @@ internal static class PolicyCodecs
             u => u.WatchesRequests,
             (u, watches) => u with { WatchesRequests = watches },
             "whether a version is rolled back if clearly more of its requests get a server error",
-            "true for a new compose project, otherwise false"
+            "true for a new compose project, otherwise false",
+            since: 6
         )
         .AddStored("rollback_data", Codecs.Flag, u => u.RollsBackData, (u, data) => u with { RollsBackData = data }, since: 4);
 }

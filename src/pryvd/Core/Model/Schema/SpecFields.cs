@@ -626,7 +626,8 @@ internal static class SpecFields
                 "how long the instance's node must be unresponsive before `home: standby` fails over, such as `30s`",
                 "the setting `pryvd.standby.after`",
                 isHotReloadable: true,
-                scope: KeyScope.Component
+                scope: KeyScope.Component,
+                since: 6
             )
             .Add(
                 "unit",
@@ -731,12 +732,13 @@ internal static class SpecFields
             )
             .Add(
                 "without_follower",
-                Codecs.Choice<WithoutFollower>(),
+                Codecs.Choice<WithoutFollower>(sixth: "continue refuse"),
                 s => s.WithoutFollower,
                 (s, choice) => s with { WithoutFollower = choice },
                 "with `replicas`: whether a primary without a working follower should `continue` alone or `refuse` to commit",
                 isHotReloadable: true,
-                scope: KeyScope.Part
+                scope: KeyScope.Part,
+                since: 6
             )
             .Add(
                 "cache",
@@ -746,21 +748,24 @@ internal static class SpecFields
                 "in a compose project with a replicated database: whether this service may start with empty volumes on another "
                     + "node, [see postgres.md](postgres.md#the-other-services)",
                 isHotReloadable: true,
-                scope: KeyScope.Part
+                scope: KeyScope.Part,
+                since: 6
             )
             .AddStored(
                 "postgres_major",
                 Codecs.Number(0, byte.MaxValue),
                 s => s.PostgresMajor,
                 (s, major) => s with { PostgresMajor = major },
-                isHotReloadable: true
+                isHotReloadable: true,
+                since: 6
             )
             .AddStored(
                 "separate",
                 new ListCodec<ComponentSpec>(table, ""),
                 s => s.Separate,
                 (s, separate) => s with { Separate = separate },
-                isHotReloadable: true
+                isHotReloadable: true,
+                since: 6
             )
             .Add(
                 "allow_from",
@@ -768,7 +773,8 @@ internal static class SpecFields
                 s => s.AllowFrom,
                 (s, names) => s with { AllowFrom = names },
                 "other namespaces that may connect, such as `[staging, pr-*]`, [see namespaces.md](namespaces.md#network)",
-                isHotReloadable: true
+                isHotReloadable: true,
+                since: 6
             );
     }
 

@@ -63,26 +63,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
     {
-        if (
-            (request.Instance.Part.Length > 0 || request.Capabilities.Count > 0 || request.Container is { Settings.Count: > 0 })
-            && (await ConnectionAsync(ct)).Version < GuardFrames.WithParts
-        )
+        if ((await ConnectionAsync(ct)).Version < GuardFrames.MinVersion)
         {
             throw new DriverException(
-                "The guard process of this node is older than its daemon and does not support instances that consist "
-                    + "of several parts, instances with capabilities, or containers with custom settings. Restart "
-                    + "pryvd-guard at a time when instances with automatic failover may be interrupted, or reboot the node: "
-                    + "'pryvd node roll --reboot'."
-            );
-        }
-
-        if (
-            FindUnsupportedFeature(request) is { } unsupported
-            && (await ConnectionAsync(ct)).Version < GuardFrames.WithOwnSettings
-        )
-        {
-            throw new DriverException(
-                $"The guard process of this node is older than its daemon and {unsupported}. Restart pryvd-guard at a "
+                "The guard process of this node is too old to start instances for this daemon. Restart pryvd-guard at a "
                     + "time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll "
                     + "--reboot'."
             );
@@ -368,35 +352,6 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
 
         _opening.Dispose();
-    }
-
-    /// <summary>
-    /// Describes a feature of the request that a version 0.3 guard process does not support, or returns null. Such a guard would
-    /// misread terminal output and run out of memory. This check is needed until version 0.6.
-    /// </summary>
-    private static string? FindUnsupportedFeature(StartRequest request)
-    {
-        if (request.Unit.Count > 0)
-        {
-            return "does not support custom unit settings";
-        }
-
-        if (request.Container is { Network.Range.Length: > 0 })
-        {
-            return "does not support fixed container addresses";
-        }
-
-        if (request.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true)
-        {
-            return "does not support terminals in containers";
-        }
-
-        if (request.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true)
-        {
-            return "does not support network shares in containers";
-        }
-
-        return null;
     }
 
     private async Task<GuardRun> ContainerOfAsync((InstanceId Instance, long Run) inside, CancellationToken ct) =>

@@ -139,8 +139,7 @@ internal sealed record BoundedCommand(
     }
 
     /// <summary>
-    /// Runs the command as a child of this daemon. Each given stream is closed when the process closes its own. Needed until
-    /// version 0.6, because a guard process from 0.1 cannot run commands and may survive an upgrade.
+    /// Runs the command as a child of this daemon. Each given stream is closed when the process closes its own.
     /// </summary>
     /// <returns>The exit code, or null if the command was killed at its timeout.</returns>
     public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)

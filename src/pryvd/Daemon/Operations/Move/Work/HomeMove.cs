@@ -126,7 +126,7 @@ internal sealed class HomeMove(AgentContext context)
             );
             try
             {
-                await new SnapshotRounds(context.Driver, local, folder, manifest, progress).TryPassAsync(
+                await new SnapshotRounds(context.Driver, local, folder, manifest, progress).PassAsync(
                     size,
                     TimeSpan.Zero,
                     cancel

@@ -62,11 +62,10 @@ internal sealed class CopyFetch(AgentContext parts)
 
     /// <param name="offer">Validates the request and returns the copy to send.</param>
     private static IEnumerable<StreamKind> StreamsOf(string prefix, Func<StreamRequest, DataCopy> offer) =>
-        RsyncServer
-            .Streams.Concat([SnapshotRounds.Stream, CopySpaceCheck.StreamName])
-            .Select(name => new StreamKind(prefix + name, (request, cancel) =>
-                Task.Run(() => CommandOf(request.Context, offer(request), name), cancel)
-            ));
+        new[] { SnapshotRounds.Stream, CopySpaceCheck.StreamName }.Select(name => new StreamKind(
+            prefix + name,
+            (request, cancel) => Task.Run(() => CommandOf(request.Context, offer(request), name), cancel)
+        ));
 
     private static BoundedCommand CommandOf(AgentContext parts, DataCopy copy, string stream)
     {
@@ -79,16 +78,9 @@ internal sealed class CopyFetch(AgentContext parts)
             );
         }
 
-        return stream switch
-        {
-            SnapshotRounds.Stream => SnapshotProcess.Own.SendCopy(
-                folder,
-                copy.Digest,
-                new StandbyFolder(paths.Standby(copy.Instance!.Value))
-            ),
-            CopySpaceCheck.StreamName => CopySpaceCheck.SizeCommand(folder),
-            _ => new RsyncServer(folder, $"{paths.Data}/rsync-home.conf", parts.Self.Name).CommandOf(stream),
-        };
+        return stream == CopySpaceCheck.StreamName
+            ? CopySpaceCheck.SizeCommand(folder)
+            : SnapshotProcess.Own.SendCopy(folder, copy.Digest, new StandbyFolder(paths.Standby(copy.Instance!.Value)));
     }
 
     private Task<string> CopyLocalAsync(Job job, DataCopy copy, InstanceId instance, CancellationToken cancel)
@@ -135,11 +127,7 @@ internal sealed class CopyFetch(AgentContext parts)
             CopiedHome.CreateManifestPath(paths, instance, job.Id),
             progress
         );
-        if (!await rounds.TryPassAsync(expectedBytes, ReconnectTimeout, cancel))
-        {
-            await new RsyncFetch(parts.Driver, source, closed, progress).RunAsync(parts.Self.Name, cancel);
-        }
-
+        await rounds.PassAsync(expectedBytes, ReconnectTimeout, cancel);
         CopyStore.Rename(closed, paths.Staging(instance, job.Id));
         CopiedHome.Delete(paths, instance, job.Id);
         return $"from node {source.Name}";

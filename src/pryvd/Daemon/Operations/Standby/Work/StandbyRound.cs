@@ -67,8 +67,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
     {
         var (startedAt, previous) = (clock(), folder.Complete);
         var receiver = Process.ReceiveStandby(folder, tree, IsForced);
-        var result = await new SnapshotTransfer(driver, source, StandbyStream.Snapshot).RunAsync(receiver, folder.Path, cancel)
-            ?? throw new WorkException($"the version of pryvd on {source.Name} is too old; upgrade that node");
+        var result = await new SnapshotTransfer(driver, source, StandbyStream.Snapshot).RunAsync(receiver, folder.Path, cancel);
         var received = ReceivedSnapshot.Parse(result) ?? throw new WorkException($"the receiving process failed: {result}");
         if (received.WasDamaged)
         {

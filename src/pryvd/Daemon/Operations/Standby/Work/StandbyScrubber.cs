@@ -180,10 +180,8 @@ internal sealed class StandbyScrubber(AgentContext context)
             Since = from.ToString(CultureInfo.InvariantCulture),
         });
         var reader = new SourceReader(source, progress: null);
-        var end = await reader.RequestAsync(StandbyStream.Scrub, () => Stream.Null, () => Stream.Null, TimeSpan.Zero, cancel);
-
-        // Until 0.7: a node of release 0.5 cannot scrub its homes.
-        return end is null ? new ScrubResult(TreeScrub.End, 0) : ResultOf(end.ExitCode, end.LastWords);
+        var end = await reader.ReadAsync(StandbyStream.Scrub, () => Stream.Null, TimeSpan.Zero, cancel);
+        return ResultOf(end.ExitCode, end.LastWords);
     }
 
     private static ScrubResult ResultOf(int? exitCode, string output) =>

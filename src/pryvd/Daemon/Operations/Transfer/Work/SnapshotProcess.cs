@@ -43,7 +43,6 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     private const string StandbyMode = "standby";
     private const string CopyMode = "copy";
     private const string VerifyMode = "verify";
-    private const string DigestsMode = "digests";
     private const string ScrubStandbyMode = "scrub-standby";
     private const string ScrubHomeMode = "scrub-home";
 
@@ -77,9 +76,6 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     /// <summary>Returns the command that sends a copy that no longer changes; see <see cref="CopySender"/>.</summary>
     public BoundedCommand SendCopy(string folder, string digest, StandbyFolder standby) =>
         Command(CopyMode, folder, digest, standby.Path);
-
-    /// <summary>Returns the command that runs <see cref="FileDigests.Serve"/>.</summary>
-    public BoundedCommand Digests(string folder) => Command(DigestsMode, folder);
 
     /// <summary>Returns the command that runs <see cref="CopyChecksum.Verify"/>.</summary>
     public BoundedCommand Verify(string folder, long nowMs, long bytesPerSecond) =>
@@ -141,9 +137,6 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                     return 0;
                 case [VerifyMode, var folder, var now, var rate]:
                     CopyChecksum.Verify(folder, Number(now), Number(rate));
-                    return 0;
-                case [DigestsMode, var folder]:
-                    FileDigests.Serve(folder, input, output);
                     return 0;
                 case [ScrubStandbyMode, var from, var rate, var folder]:
                     await Console.Error.WriteLineAsync(SliceOf(from, rate).ScrubStandby(new StandbyFolder(folder)).Format());

@@ -49,8 +49,8 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
     public Task CopyFinalAsync(CancellationToken cancel) => PassAsync(expectedBytes: 0, FinalRetryTimeout, cancel);
 
     /// <summary>Runs one pass, and resumes it after interruptions.</summary>
-    /// <returns>False if the source's version of pryvd does not have the stream.</returns>
-    public async Task<bool> TryPassAsync(long expectedBytes, TimeSpan retryTimeout, CancellationToken cancel)
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
+    public async Task PassAsync(long expectedBytes, TimeSpan retryTimeout, CancellationToken cancel)
     {
         var (startedAt, received, lostAt, failures) = (Stopwatch.GetTimestamp(), 0L, 0L, 0);
         var transfer = new SnapshotTransfer(driver, source, Stream)
@@ -61,7 +61,8 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
         {
             try
             {
-                return await transfer.RunAsync(Process.Receive(folder, manifest), folder, cancel) is not null;
+                await transfer.RunAsync(Process.Receive(folder, manifest), folder, cancel);
+                return;
             }
             catch (TransferException failure) when (failure.Kind != TransferFailure.Permanent)
             {
@@ -75,14 +76,6 @@ internal sealed class SnapshotRounds(IDriver? driver, IHomeSource source, string
                 progress.Report($"interrupted; the copy resumes when {source.Name} answers: {failure.Message}");
                 await Task.Delay(RetryDelay, TimeProvider.System, cancel);
             }
-        }
-    }
-
-    private async Task PassAsync(long expectedBytes, TimeSpan retryTimeout, CancellationToken cancel)
-    {
-        if (!await TryPassAsync(expectedBytes, retryTimeout, cancel))
-        {
-            throw new WorkException($"the version of pryvd on {source.Name} is too old; upgrade that node");
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using Grpc.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
@@ -47,9 +46,9 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
     public Action<long> OnReceived { get; init; } = _ => { };
 
     /// <param name="folder">A folder on the receiver's disk. The transfer stops before that disk is full.</param>
-    /// <returns>The receiver's result, or null if the source runs a version of pryvd without this stream.</returns>
+    /// <returns>The receiver's result.</returns>
     /// <exception cref="TransferException">Either process failed, or the connection was lost.</exception>
-    public async Task<string?> RunAsync(BoundedCommand receiver, string folder, CancellationToken cancel)
+    public async Task<string> RunAsync(BoundedCommand receiver, string folder, CancellationToken cancel)
     {
         using var freeSpace = new FreeSpaceGuard(folder, cancel);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(freeSpace.Token);
@@ -147,16 +146,11 @@ internal sealed class SnapshotTransfer(IDriver? driver, IHomeSource source, stri
     }
 
     /// <param name="local">The exit status of the local receiving process, or null if that process was not started.</param>
-    private string? Conclude(PipedProcessExit? local, SourceResult remote)
+    private string Conclude(PipedProcessExit? local, SourceResult remote)
     {
         if (local is { ExitCode: 0 } && remote.Exit is { ExitCode: 0 })
         {
             return local.StderrTail;
-        }
-
-        if (local is null && remote.Failure?.StatusCode == StatusCode.Unimplemented)
-        {
-            return null;
         }
 
         if (local is { ExitCode: not (0 or SnapshotProcess.Disconnected) })

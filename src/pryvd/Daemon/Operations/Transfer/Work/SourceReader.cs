@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Rpc;
 
@@ -20,42 +19,17 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
     /// <returns>The exit status of the remote process.</returns>
     /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
     /// long.</exception>
-    public async Task<StreamEnd> ReadAsync(
-        string streamName,
-        Func<Stream> open,
-        TimeSpan retryTimeout,
-        CancellationToken cancel
-    ) =>
-        await RequestAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
-        ?? throw new WorkException($"the version of pryvd on {Name} does not support the stream '{streamName}'");
-
-    /// <summary>
-    /// Like <see cref="ReadAsync"/>, but also sends input to the remote process. Returns null if the source node's version does
-    /// not support the stream.
-    /// </summary>
-    public async Task<StreamEnd?> RequestAsync(
-        string streamName,
-        Func<Stream> input,
-        Func<Stream> open,
-        TimeSpan retryTimeout,
-        CancellationToken cancel
-    )
+    public async Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel)
     {
         var failures = 0;
         for (var lostAt = 0L; ; await Task.Delay(RetryDelay, TimeProvider.System, cancel))
         {
             await using var output = open();
-            await using var request = input();
-            var end = await source.ConnectAsync(streamName, request, output, cancel);
+            var end = await source.ConnectAsync(streamName, Stream.Null, output, cancel);
             cancel.ThrowIfCancellationRequested();
             if (end.Exit is { } exit)
             {
                 return exit;
-            }
-
-            if (end.Failure?.StatusCode == StatusCode.Unimplemented)
-            {
-                return null;
             }
 
             var reason = end.Failure is { } lost ? ConnectionFailure.Reason(lost) : $"{Name} gave no reason";

@@ -4,25 +4,15 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>A copy equals its source or fails, whatever the copying program reports.</summary>
+/// <summary>A copy leaves the excluded paths alone on both sides.</summary>
 [Trait("Length", "Slow")]
-public sealed class VerifiedCopyTests : IAsyncLifetime
+public sealed class ExcludedPathTests : IAsyncLifetime
 {
     private readonly GuardLab _lab = new();
 
     private string Home => $"{_lab.Folder}/home";
 
     private string Copy => $"{_lab.Folder}/copy";
-
-    [ProgramFact("rsync", asRoot: true)]
-    public async Task A_copy_through_rsync_fails_if_a_file_is_wrong_or_missing()
-    {
-        await Assert.ThrowsAsync<WorkException>(() => FetchAsync(() => File.Delete($"{Copy}/data")));
-        await Assert.ThrowsAsync<WorkException>(() => FetchAsync(() => File.WriteAllText($"{Copy}/data", "wrong")));
-        await FetchAsync(() => { });
-
-        Assert.Equal("right", await File.ReadAllTextAsync($"{Copy}/data"));
-    }
 
     [ProgramFact("sh", asRoot: true)]
     public async Task An_excluded_path_is_neither_copied_nor_deleted()
@@ -44,20 +34,4 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
     public Task InitializeAsync() => File.WriteAllTextAsync($"{Directory.CreateDirectory(Home).FullName}/data", "right");
 
     public async Task DisposeAsync() => await _lab.DisposeAsync();
-
-    private async Task FetchAsync(Action afterRsync)
-    {
-        var server = new RsyncServer(Home, $"{_lab.Folder}/rsync.conf", "there") { Process = new([GuardLab.Executable]) };
-        var source = new FolderSource("there", _lab.Driver, stream =>
-        {
-            if (stream == RsyncServer.Digests)
-            {
-                afterRsync();
-            }
-
-            return stream == CopySpaceCheck.StreamName ? CopySpaceCheck.SizeCommand(Home) : server.CommandOf(stream);
-        });
-        using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-        await new RsyncFetch(_lab.Driver, source, Copy, progress).RunAsync("here", default);
-    }
 }
