@@ -31,6 +31,8 @@ internal sealed class FakeDaemon : IAsyncDisposable
         DataReflection.Descriptor,
         FigureReflection.Descriptor,
         ReceiverReflection.Descriptor,
+        NamespaceReflection.Descriptor,
+        ProgramReflection.Descriptor,
     ];
 
     private readonly TemporaryFolder _folder = new();
@@ -145,7 +147,12 @@ internal sealed class FakeDaemon : IAsyncDisposable
         var definition = ServerServiceDefinition.CreateBuilder();
         foreach (var rpc in service.Methods)
         {
-            var type = rpc.IsServerStreaming ? MethodType.ServerStreaming : MethodType.Unary;
+            var type = rpc switch
+            {
+                { IsServerStreaming: true, IsClientStreaming: true } => MethodType.DuplexStreaming,
+                { IsServerStreaming: true } => MethodType.ServerStreaming,
+                _ => MethodType.Unary,
+            };
             var method = new Method<IMessage, IMessage>(
                 type,
                 service.FullName,
@@ -153,9 +160,12 @@ internal sealed class FakeDaemon : IAsyncDisposable
                 MarshallerOf(rpc.InputType),
                 MarshallerOf(rpc.OutputType)
             );
-            _ = rpc.IsServerStreaming
-                ? definition.AddMethod(method, (request, writer, context) => Stream(request, writer, context))
-                : definition.AddMethod(method, (request, _) => Answer(request, rpc.OutputType));
+            _ = type switch
+            {
+                MethodType.DuplexStreaming => definition.AddMethod(method, StreamAfterFirst),
+                MethodType.ServerStreaming => definition.AddMethod(method, Stream),
+                _ => definition.AddMethod(method, (request, _) => Answer(request, rpc.OutputType)),
+            };
         }
 
         return definition.Build();
@@ -170,6 +180,16 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return _answers.TryGetValue(request.GetType(), out var answer)
             ? answer(request)
             : Task.FromResult(reply.Parser.ParseFrom([]));
+    }
+
+    private async Task StreamAfterFirst(
+        IAsyncStreamReader<IMessage> requests,
+        IServerStreamWriter<IMessage> writer,
+        ServerCallContext context
+    )
+    {
+        await requests.MoveNext(context.CancellationToken);
+        await Stream(requests.Current, writer, context);
     }
 
     private async Task Stream(IMessage request, IServerStreamWriter<IMessage> writer, ServerCallContext context)

@@ -48,6 +48,8 @@ public sealed class SynonymTests
     [InlineData("exec wiki/db psql -U wiki -o json", "exec wiki/db -- psql -U wiki -o json")]
     [InlineData("exec -it wiki/db -- psql", "exec wiki/db -- psql")]
     [InlineData("exec -u root --timeout 3s wiki sh -c ls", "exec -u root --timeout 3s wiki -- sh -c ls")]
+    [InlineData("exec wiki --namespace staging -it -- ls", "exec wiki --namespace staging -- ls")]
+    [InlineData("exec wiki -u root ls -u", "exec wiki -u root -- ls -u")]
     [InlineData("shell wiki", "exec wiki")]
     [InlineData("", "")]
     public void A_familiar_command_is_translated_to_ours(string typed, string meant) =>

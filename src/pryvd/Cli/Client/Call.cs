@@ -75,6 +75,10 @@ internal sealed class Call : IDisposable
     /// <summary>The name of the saved cluster connection (context) given by --context or PRYVD_CONTEXT, or null.</summary>
     public string? ContextName => Text(_globals.Context, "PRYVD_CONTEXT");
 
+    /// <summary>The context through which the command connects, or null if a socket or an address was given instead.</summary>
+    public string? UsedContext =>
+        SelectedSocket is null && NodesInEnvironment.Count == 0 ? ContextName ?? ContextFile.Read(Terminal).Current : null;
+
     /// <summary>The value of --timeout, or of PRYVD_TIMEOUT; null when neither is set.</summary>
     public TimeSpan? Timeout => ExplicitTimeout ?? TimeoutOfEnvironment;
 

@@ -114,6 +114,8 @@ internal sealed class ContextFile
             : throw NotFound(name);
     }
 
+    public bool Contains(string name) => name == Default || Addresses.ContainsKey(name);
+
     public bool HasCredential(string? name) => Credentials.ContainsKey(name ?? Current);
 
     public KnownNodes NodesOf(string name) => Nodes.GetValueOrDefault(name) ?? KnownNodes.None;

@@ -1,10 +1,16 @@
 namespace Pryvd.Cli.Parsing;
 
 /// <summary>
-/// Splits the arguments of 'pryvd exec'. Everything after the instance, including options, belongs to the remote command.
+/// Splits the arguments of 'pryvd exec'. Everything from the program's name on, including options, belongs to the program.
 /// </summary>
 internal static class ExecArguments
 {
+    /// <summary>A hidden flag that marks a program which was typed without '--' and has an option that pryvd has too.</summary>
+    public const string UnseparatedFlag = "--unseparated";
+
+    public const string NamespaceOption = "--namespace";
+    public const string ContextOption = "--context";
+
     private const string Dashes = "--";
     private static readonly string[] OptionsWithValue =
     [
@@ -13,8 +19,8 @@ internal static class ExecArguments
         "-o",
         "--output",
         "--socket",
-        "--context",
-        "--namespace",
+        ContextOption,
+        NamespaceOption,
         "--timeout",
     ];
 
@@ -27,6 +33,7 @@ internal static class ExecArguments
     public static IReadOnlyList<string> Separate(IReadOnlyList<string> args)
     {
         var own = new List<string> { args[0] };
+        var hasInstance = false;
         for (var at = 1; at < args.Count; at++)
         {
             if (args[at] == Dashes)
@@ -36,8 +43,12 @@ internal static class ExecArguments
 
             if (!args[at].StartsWith('-'))
             {
-                var command = args.Skip(at + 1).SkipWhile((word, index) => index == 0 && word == Dashes).ToList();
-                return [.. own, args[at], .. command.Count > 0 ? [Dashes, .. command] : command];
+                if (hasInstance)
+                {
+                    return WithCommand(own, [.. args.Skip(at)]);
+                }
+
+                hasInstance = true;
             }
 
             if (IgnoredFlags.Contains(args[at]))
@@ -53,5 +64,31 @@ internal static class ExecArguments
         }
 
         return own;
+    }
+
+    /// <summary>Returns the values that a program's arguments give to an option, in either spelling.</summary>
+    public static IEnumerable<string> ValuesOf(string option, IReadOnlyList<string> command)
+    {
+        for (var at = 0; at < command.Count; at++)
+        {
+            if (command[at] == option && at + 1 < command.Count)
+            {
+                yield return command[at + 1];
+            }
+            else if (command[at].StartsWith($"{option}=", StringComparison.Ordinal))
+            {
+                yield return command[at][(option.Length + 1)..];
+            }
+        }
+    }
+
+    private static List<string> WithCommand(List<string> own, List<string> command)
+    {
+        if (ValuesOf(NamespaceOption, command).Any() || ValuesOf(ContextOption, command).Any())
+        {
+            own.Add(UnseparatedFlag);
+        }
+
+        return [.. own, Dashes, .. command];
     }
 }

@@ -17,7 +17,7 @@ internal sealed class HelpWithExamples(HelpAction standard) : SynchronousCommand
             return RootHelp.Print(root, output);
         }
 
-        standard.Invoke(parseResult);
+        output.Write(StandardHelp(parseResult));
         if (parseResult.CommandResult.Command is Verb { Examples.Count: > 0 } verb)
         {
             output.WriteLine("Examples:");
@@ -28,5 +28,22 @@ internal sealed class HelpWithExamples(HelpAction standard) : SynchronousCommand
         }
 
         return ExitCode.Done;
+    }
+
+    private string StandardHelp(ParseResult parseResult)
+    {
+        var streams = parseResult.InvocationConfiguration;
+        var output = streams.Output;
+        using var help = new StringWriter { NewLine = output.NewLine };
+        streams.Output = help;
+        standard.Invoke(parseResult);
+        streams.Output = output;
+        var lines = help.ToString().Split(output.NewLine);
+        if (parseResult.CommandResult.Command is Verb { Usage: { } usage })
+        {
+            lines[Array.IndexOf(lines, "Usage:") + 1] = "  " + usage;
+        }
+
+        return string.Join(output.NewLine, lines);
     }
 }

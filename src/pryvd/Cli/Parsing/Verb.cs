@@ -10,6 +10,9 @@ internal sealed class Verb(string name, string description, params string[] exam
 {
     public IReadOnlyList<string> Examples { get; } = examples;
 
+    /// <summary>Replaces the parser's usage line, which always shows the options last.</summary>
+    public string? Usage { get; private set; }
+
     /// <summary>Whether this command is a placeholder that only reports that Linux is required.</summary>
     public bool IsLinuxOnly { get; private init; }
 
@@ -18,6 +21,12 @@ internal sealed class Verb(string name, string description, params string[] exam
     /// daemon.
     /// </summary>
     public static Verb LinuxOnly(string name) => new(name, "Only on Linux") { Hidden = true, IsLinuxOnly = true };
+
+    public Verb WithUsage(string usage)
+    {
+        Usage = usage;
+        return this;
+    }
 
     public Verb WithAction(GlobalOptions globals, Func<Call, Task> action) => WithAction(globals, async call =>
         {

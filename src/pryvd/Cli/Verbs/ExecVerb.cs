@@ -26,6 +26,7 @@ internal static class ExecVerb
             HelpName = "NAME",
         };
         var pipes = new Option<bool>("--no-terminal", "-T") { Description = "Use pipes instead of allocating a terminal" };
+        var unseparated = new Option<bool>(ExecArguments.UnseparatedFlag) { Hidden = true };
         return new Verb(
             "exec",
             "Run a program in an instance, from any node. The program runs in the instance's container, or with the "
@@ -33,6 +34,7 @@ internal static class ExecVerb
                 + "image and data. The exit code is that of the program",
             "pryvd exec wiki/db psql",
             "pryvd exec wiki/db pg_dump -U wiki wiki > wiki.sql",
+            "pryvd exec --namespace staging wiki/db psql",
             "pryvd exec core/0"
         )
         {
@@ -40,17 +42,28 @@ internal static class ExecVerb
             command,
             user,
             pipes,
-        }.WithAction(globals, async call =>
-        {
-            var terminal = call.Terminal;
-            var request = new ProgramOrder
+            unseparated,
+        }
+            .WithUsage("pryvd exec [options] <INSTANCE> [--] [<COMMAND>...]")
+            .WithAction(globals, async call =>
             {
-                Instance = call.Value(instance),
-                Command = { call.Optional(command) ?? [] },
-                User = call.Value(user) ?? "",
-            };
-            using var streams = new ExecClient(call);
-            return await streams.RunAsync(request, terminal is { InIsTerminal: true, OutIsTerminal: true } && !call.Value(pipes));
-        });
+                var terminal = call.Terminal;
+                var request = new ProgramOrder
+                {
+                    Instance = call.Value(instance),
+                    Command = { call.Optional(command) ?? [] },
+                    User = call.Value(user) ?? "",
+                };
+                if (call.Value(unseparated))
+                {
+                    await ExecAmbiguity.RefuseAsync(call, request.Instance, request.Command);
+                }
+
+                using var streams = new ExecClient(call);
+                return await streams.RunAsync(
+                    request,
+                    terminal is { InIsTerminal: true, OutIsTerminal: true } && !call.Value(pipes)
+                );
+            });
     }
 }
