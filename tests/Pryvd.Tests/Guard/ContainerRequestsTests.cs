@@ -151,6 +151,20 @@ public sealed class ContainerRequestsTests
     public void Settings_are_translated_as_the_docker_CLI_would_translate_them(string setting, string text, string expected) =>
         Assert.Equal(expected, JsonElement.Parse(EngineJson(setting, text)).GetProperty("HostConfig").GetRawText());
 
+    [Theory]
+    [InlineData(0, "null")]
+    [InlineData(50, "50")]
+    public void A_container_without_a_process_limit_gets_that_of_the_engine(int tasks, string expected)
+    {
+        var container = new GuardContainerOrder
+        {
+            Order = new GuardOrder { Component = "core" },
+            Tasks = tasks,
+        };
+
+        Assert.Equal(expected, Host(container, hasLabels: false).GetProperty("PidsLimit").GetRawText());
+    }
+
     private static string EngineJson(string setting, string text) =>
         EngineSettings.ToJson(new Dictionary<string, IReadOnlyList<string>> { [setting] = [text] });
 

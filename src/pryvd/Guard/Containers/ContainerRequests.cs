@@ -142,7 +142,9 @@ internal static class ContainerRequests
                 : null,
             ["Memory"] = request.MemoryBytes,
             ["NanoCpus"] = request.CpuMillis * NanosPerMilli,
-            ["PidsLimit"] = request.Tasks,
+
+            // Zero would switch off the engine's default limit.
+            ["PidsLimit"] = request.Tasks > 0 ? request.Tasks : null,
         };
     }
 

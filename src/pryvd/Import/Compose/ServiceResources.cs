@@ -56,8 +56,8 @@ internal static partial class ServiceResources
 
     private static string? Memory(ComposeSection from, string key) => from.Amount(key, ComposeUnits.Size, "a size");
 
-    /// <summary>Converts a process limit. Returns null for -1 and 0, which mean no limit.</summary>
-    private static string? Tasks(string? pids) => pids is "0" or "-1" ? null : pids;
+    /// <summary>-1 and 0 mean no limit, so they become the kernel's maximum. Without a value, the engine's default applies.</summary>
+    private static string? Tasks(string? pids) => pids is "0" or "-1" ? $"{Model.Components.SpecLimits.MaxTasks}" : pids;
 
     public static void Constraints(ComposeSection deploy, ComponentFileWriter component)
     {
