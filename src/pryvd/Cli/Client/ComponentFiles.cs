@@ -50,7 +50,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             running: null,
             [.. others.Select(file => file.Path)]
         );
-        var images = new ImageResolver(call)
+        await using var images = new ImageResolver(call)
         {
             IsPulled = isPulled,
             Builds = isBuilt ? project.Builds : [],

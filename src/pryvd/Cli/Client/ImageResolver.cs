@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Client;
 /// Pins the image names in component files to exact images, so that all nodes run the same one. An image is built, or taken from
 /// the local container engine, or taken from the connected node, which pulls it if necessary.
 /// </summary>
-internal sealed class ImageResolver(Call call)
+internal sealed class ImageResolver(Call call) : IAsyncDisposable
 {
     // Timeout for pulling an image. It is long because a registry may be slow.
     private static readonly TimeSpan _pullTimeout = TimeSpan.FromMinutes(15);
@@ -18,7 +18,7 @@ internal sealed class ImageResolver(Call call)
 
     private readonly Dictionary<string, ArtifactContent> _resolved = new(StringComparer.Ordinal);
     private Task<string>? _architecture;
-    private Dictionary<string, LocalImage>? _built;
+    private LocalBuilds? _built;
 
     /// <summary>Whether to check the registries for newer images.</summary>
     public bool IsPulled { get; init; }
@@ -35,8 +35,13 @@ internal sealed class ImageResolver(Call call)
 
     public async Task<ArtifactContent> ResolveAsync(string name)
     {
-        _built ??= await BuildAllAsync();
-        var built = _built.GetValueOrDefault(ImageName.Normalize(name));
+        if (_built is null && Builds.Count > 0)
+        {
+            _built = new LocalBuilds(call, RequireEngine(Builds[0].Image), BuildFolder);
+            await _built.RunAsync(Builds, await ArchitectureAsync());
+        }
+
+        var built = _built?.Find(name);
         var key = built?.Id ?? name;
         if (!_resolved.TryGetValue(key, out var content))
         {
@@ -47,36 +52,7 @@ internal sealed class ImageResolver(Call call)
         return content;
     }
 
-    /// <summary>Returns the images by their normalized names. Services with identical build settings share one build.</summary>
-    private async Task<Dictionary<string, LocalImage>> BuildAllAsync()
-    {
-        var built = new Dictionary<string, LocalImage>(StringComparer.Ordinal);
-        foreach (var same in Builds.GroupBy(build => build.Recipe, StringComparer.Ordinal))
-        {
-            var image = await BuildAsync(same.First(), [.. same.Select(build => build.Image).Distinct()]);
-            foreach (var name in same.SelectMany(build => build.Names))
-            {
-                built[name] = image;
-            }
-        }
-
-        return built;
-    }
-
-    private async Task<LocalImage> BuildAsync(ServiceBuild build, IReadOnlyList<string> names)
-    {
-        var engine = RequireEngine(build.Image);
-        var architecture = await ArchitectureAsync();
-        var platform = build.Platform ?? $"linux/{architecture}";
-        Report.Note(call.Terminal, $"building {string.Join(", ", names)} for {platform}.");
-        var image = await engine.BuildAsync(build, names, platform, BuildFolder);
-        if (build.Platform is null)
-        {
-            RequireArchitecture(image, architecture);
-        }
-
-        return image;
-    }
+    public ValueTask DisposeAsync() => _built?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     private LocalEngine RequireEngine(string image) =>
         LocalEngine.Find(call)
@@ -111,20 +87,8 @@ internal sealed class ImageResolver(Call call)
             }
         }
 
-        RequireArchitecture(local, await ArchitectureAsync());
+        local.RequireArchitecture(await ArchitectureAsync());
         return await new ImageUpload(call, engine).SendAsync(local);
-    }
-
-    private static void RequireArchitecture(LocalImage image, string architecture)
-    {
-        // An image that lacks layers has no architecture. Saving it gives the better error.
-        if (image.Architecture.Length > 0 && image.Architecture != architecture)
-        {
-            throw CliException.Failed(
-                $"The image {image.Name} on this machine is for {image.Architecture} processors, but the node has {architecture}.",
-                $"build or pull it with --platform linux/{architecture}"
-            );
-        }
     }
 
     /// <summary>Returns the architecture of the connected node.</summary>

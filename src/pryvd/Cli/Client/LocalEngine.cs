@@ -33,14 +33,23 @@ internal sealed class LocalEngine(Call call, string program)
         return path is null ? null : new LocalEngine(call, Path.GetFullPath(path));
     }
 
+    public LocalEngine For(Call other) => new(other, program);
+
     /// <summary>Builds an image and shows the engine's output.</summary>
     /// <param name="names">The names that the image gets in the engine.</param>
+    /// <param name="privateTag">A further name, which no other build uses.</param>
     /// <param name="platform">The target platform, such as linux/amd64. Null for the container engine's own platform.</param>
     /// <param name="folder">The folder of the compose file.</param>
     /// <exception cref="CliException">The build failed.</exception>
-    public async Task<LocalImage> BuildAsync(ServiceBuild build, IReadOnlyList<string> names, string? platform, string folder)
+    public async Task<LocalImage> BuildAsync(
+        ServiceBuild build,
+        IReadOnlyList<string> names,
+        string privateTag,
+        string? platform,
+        string folder
+    )
     {
-        List<string> arguments = ["build", .. build.Options, .. names.Select(name => $"--tag={name}")];
+        List<string> arguments = ["build", .. build.Options, .. names.Append(privateTag).Select(name => $"--tag={name}")];
         if (platform is not null)
         {
             arguments.Add($"--platform={platform}");
@@ -69,12 +78,29 @@ internal sealed class LocalEngine(Call call, string program)
             isShown: true,
             variables
         );
-        var image = code == 0 ? await InspectAsync(names[0]) : null;
-        return image
-            ?? throw CliException.Failed(
+        var image = code == 0 ? await InspectAsync(privateTag) : null;
+        if (image is null)
+        {
+            throw CliException.Failed(
                 $"{Name} could not build {string.Join(", ", names)} (exit code {code}). Nothing was changed in the cluster.",
                 "see the output above; --no-build uses the existing images"
             );
+        }
+
+        return image with
+        {
+            Name = names[0],
+        };
+    }
+
+    /// <summary>Removes a tag, if it exists. The image's parents stay, because another build may be using them as its cache.</summary>
+    public async Task UntagAsync(string tag)
+    {
+        // Only podman has 'untag'. It also keeps the image, which another build may just have found in the cache.
+        if ((await RunAsync(["untag", tag, tag])).ExitCode != 0)
+        {
+            await RunAsync(["image", "rm", "--no-prune", tag]);
+        }
     }
 
     /// <summary>Returns null if the engine lacks the image or is not running.</summary>

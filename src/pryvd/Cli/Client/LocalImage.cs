@@ -52,4 +52,17 @@ internal sealed record LocalImage(string Name, string Id, string Architecture, s
     }
 
     public Pryv.V1.ImageConfig? Config { get; private init; }
+
+    /// <exception cref="CliException">The image is for other processors.</exception>
+    public void RequireArchitecture(string architecture)
+    {
+        // An image that lacks layers has no architecture. Saving it gives the better error.
+        if (Architecture.Length > 0 && Architecture != architecture)
+        {
+            throw CliException.Failed(
+                $"The image {Name} on this machine is for {Architecture} processors, but the node has {architecture}.",
+                $"build or pull it with --platform linux/{architecture}"
+            );
+        }
+    }
 }

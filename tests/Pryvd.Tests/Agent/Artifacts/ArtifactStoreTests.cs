@@ -35,6 +35,27 @@ public sealed class ArtifactStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Uploads_of_the_same_content_do_not_disturb_each_other_and_leave_one_file()
+    {
+        var store = Store(1_000);
+        byte[] content = [1, 2, 3];
+        using (var first = store.OpenUpload(Hash(content), 3))
+        using (var second = store.OpenUpload(Hash(content), 3))
+        using (var interrupted = store.OpenUpload(Hash(content), 3))
+        {
+            interrupted.Write([1]);
+            first.Write(content);
+            second.Write(content);
+            await first.FinishAsync(CancellationToken.None);
+            await second.FinishAsync(CancellationToken.None);
+        }
+
+        var path = store.Find(Hash(content))!;
+        Assert.Equal(content, await File.ReadAllBytesAsync(path));
+        Assert.Equal([path], Directory.GetFiles(Path.GetDirectoryName(path)!));
+    }
+
+    [Fact]
     public async Task An_artifact_with_a_wrong_checksum_size_or_name_is_rejected_and_not_kept()
     {
         var store = Store(1_000);

@@ -47,6 +47,25 @@ public sealed class ImageAssemblerTests : IDisposable
     }
 
     [Fact]
+    public async Task Images_that_share_an_upload_can_be_assembled_at_the_same_time()
+    {
+        var random = new Random(2);
+        var (shared, large) = (Bytes(random, 1_000), Bytes(random, 8_000_000));
+        var uploads = new Dictionary<string, string>
+        {
+            [Digest(shared)] = await StoreAsync(shared),
+            [Digest(large)] = await StoreAsync(large),
+        };
+
+        var images = await Task.WhenAll(
+            _assembler.AssembleAsync(Config([shared, large]), uploads, default),
+            _assembler.AssembleAsync(Config([shared]), uploads, default)
+        );
+
+        Assert.All(images, image => Assert.True(ImageCheck.IsComplete(_store.Find(image.Sha256)!)));
+    }
+
+    [Fact]
     public async Task A_zstd_layer_is_stored_with_gzip_and_a_truncated_one_is_refused()
     {
         // This frame has one block, which repeats the byte 7 for 128 KiB.

@@ -15,17 +15,8 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images, F
 
     public override Task<FindArtifactReply> FindArtifact(FindArtifactRequest request, ServerCallContext context)
     {
-        var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw InvalidHash();
-        if (path is not null)
-        {
-            // This node already has the artifact, so the client will skip the upload. Update the artifact's access time, so that
-            // it is not evicted before the component references it.
-            store.Touch(request.Sha256);
-        }
-
-        return Task.FromResult(
-            path is null ? new FindArtifactReply() : new FindArtifactReply { Found = true, Size = new FileInfo(path).Length }
-        );
+        var size = ArtifactStore.IsHash(request.Sha256) ? store.Claim(request.Sha256) : throw InvalidHash();
+        return Task.FromResult(new FindArtifactReply { Found = size is not null, Size = size ?? 0 });
     }
 
     public override async Task<PutArtifactReply> PutArtifact(
@@ -47,16 +38,18 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images, F
             throw InvalidHash();
         }
 
-        if (store.Find(first.Sha256) is not null)
+        if (store.Claim(first.Sha256) is not null)
         {
+            // Another client was faster. An early reply would fail this client's next write.
+            while (await requestStream.MoveNext(cancel)) { }
+
             return new PutArtifactReply();
         }
 
         try
         {
-            using var writer = store.OpenWriter(first.Sha256, first.Size);
+            using var writer = store.OpenUpload(first.Sha256, first.Size);
             writer.Inspect = grantOf(context) is { IsRestricted: true } ? RefuseImageArchive : null;
-            writer.Restart();
             do
             {
                 writer.Write(requestStream.Current.Data.Span);

@@ -97,13 +97,34 @@ public sealed class ArtifactStore(
         }
     }
 
+    /// <summary>Returns the size of an artifact that a client is about to use and delays its eviction, or returns null.</summary>
+    public long? Claim(string sha256)
+    {
+        lock (_gate)
+        {
+            if (Find(sha256) is not { } path)
+            {
+                return null;
+            }
+
+            Touch(sha256);
+            return new FileInfo(path).Length;
+        }
+    }
+
     /// <summary>Updates the artifact's access time, which determines the eviction order.</summary>
     public void Touch(string sha256) => File.SetLastAccessTimeUtc(PathOf(sha256), DateTime.UtcNow);
 
     /// <summary>Starts or resumes writing an artifact.</summary>
     /// <param name="size">Total size in bytes.</param>
     /// <exception cref="ArtifactException">There is no space, or the artifact is already being written.</exception>
-    public ArtifactWriter OpenWriter(string sha256, long size)
+    public ArtifactWriter OpenWriter(string sha256, long size) => OpenWriter(sha256, size, partName: sha256);
+
+    /// <summary>Starts an upload. It does not resume, so several clients can send the same content at the same time.</summary>
+    /// <exception cref="ArtifactException">There is no space.</exception>
+    public ArtifactWriter OpenUpload(string sha256, long size) => OpenWriter(sha256, size, partName: $"{Guid.NewGuid():N}");
+
+    private ArtifactWriter OpenWriter(string sha256, long size, string partName)
     {
         if (!IsHash(sha256) || size < 0)
         {
@@ -116,7 +137,7 @@ public sealed class ArtifactStore(
         lock (_gate)
         {
             DurableFile.CreateFolder(folder);
-            if (!_busy.Add(sha256))
+            if (!_busy.Add(partName))
             {
                 throw new ArtifactException(
                     $"The artifact {sha256[..12]} is already being received; wait until that transfer is done."
@@ -127,11 +148,13 @@ public sealed class ArtifactStore(
             {
                 EvictToFit(size);
                 _reserved += size;
-                return new ArtifactWriter(PathOf(sha256) + PartSuffix, PathOf(sha256), sha256, size, () => Release(sha256, size));
+                return new ArtifactWriter(PathOf(partName) + PartSuffix, PathOf(sha256), sha256, size, () =>
+                    Release(partName, size)
+                );
             }
             catch
             {
-                _busy.Remove(sha256);
+                _busy.Remove(partName);
                 throw;
             }
         }
@@ -220,12 +243,16 @@ public sealed class ArtifactStore(
 
     private string PathOf(string sha256) => Path.Combine(folder, sha256);
 
-    private void Release(string sha256, long size)
+    private void Release(string partName, long size)
     {
         lock (_gate)
         {
-            _busy.Remove(sha256);
+            _busy.Remove(partName);
             _reserved -= size;
+            if (!IsHash(partName))
+            {
+                File.Delete(PathOf(partName) + PartSuffix);
+            }
         }
     }
 
@@ -280,7 +307,9 @@ public sealed class ArtifactStore(
     private void EvictToFit(long size)
     {
         FreeDisk(size);
-        var files = new DirectoryInfo(folder).GetFiles();
+
+        // Other transfers rename their files meanwhile.
+        var files = new DirectoryInfo(folder).GetFiles().Where(file => file.Exists).ToList();
         var used = files.Sum(f => f.Length) + _reserved;
         foreach (
             var file in files

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
+using Pryvd.Membership;
 
 namespace Pryvd.Agent.Images;
 
@@ -13,6 +14,11 @@ namespace Pryvd.Agent.Images;
 /// </summary>
 internal sealed class ImageAssembler(ArtifactStore store)
 {
+    /// <summary>
+    /// Two images can share an upload, which the first one deletes. The second one must then see the layer in the first image.
+    /// </summary>
+    private readonly AsyncLock _assembling = new();
+
     /// <summary>Returns the stored artifact of an image, or null.</summary>
     public ArtifactContent? Find(string imageId)
     {
@@ -47,6 +53,7 @@ internal sealed class ImageAssembler(ArtifactStore store)
         CancellationToken cancel
     )
     {
+        using var turn = await _assembling.AcquireAsync();
         var digests = SavedImage.DigestsIn(config);
         var layers = new Dictionary<string, FileRange>(StringComparer.Ordinal);
         var used = new List<string>();
