@@ -41,9 +41,8 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
         where HasSeveralContainers(part) && targets.Length > 0
         select KeyValuePair.Create(Assignment.Instance with { Part = part.Name }, targets);
 
-    /// <summary>gVisor and Kata Containers have their own network stack, to which the node's rules do not apply.</summary>
-    private bool UsesNodeKernel =>
-        Assignment.Spec.Parts.All(part => part.Container.GetValueOrDefault("runtime") is null or ["runc" or "crun" or "nvidia"]);
+    /// <summary>The node's rules do not apply to a container with its own network stack.</summary>
+    private bool UsesNodeKernel => Assignment.Spec.Parts.All(part => ContainerSettings.UseNodeKernel(part.Container));
 
     public static bool HasSeveralContainers(ComponentSpec part) =>
         part is { StartsFirst: true } or { Count: > 1 } or { Nodes: > 1 };

@@ -100,9 +100,16 @@ internal sealed partial class World
                 Assert.True(Watched.Remove((unwatch.Instance, unwatch.Run)), "not watched");
                 break;
             case AgentEffect.ReadSockets read:
-                var listening = Listens(read.Run) ? read.Ports : [];
+                IReadOnlyList<int> listening = Listens(read.Run) ? [.. read.Ports.Except(ClosedPorts)] : [];
                 var sockets = new AgentEvent.SocketsRead(read.Run.Instance, read.Run.Run, listening, ConnectionsOf(read.Run));
-                Deliver(sockets with { Loopback = ListensOnLoopback(read.Run) ? read.Ports : [] });
+                Deliver(
+                    sockets with
+                    {
+                        Loopback = ListensOnLoopback(read.Run) ? read.Ports : [],
+                        CpuMs = CpuMsOf(read.Run),
+                        IsConnected = IsConnected,
+                    }
+                );
                 break;
             case AgentEffect.Forward forward:
                 Deliver(new AgentEvent.Forwarded(forward.Sequence, _assignments.Keys.Where(_ => CanForward).ToHashSet()));

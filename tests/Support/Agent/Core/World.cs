@@ -89,6 +89,14 @@ internal sealed partial class World
     /// <summary>Whether a container listens on its ports at the loopback address.</summary>
     public Func<DriverInstance, bool> ListensOnLoopback { get; set; } = _ => false;
 
+    /// <summary>The ports that no run opens.</summary>
+    public IReadOnlyList<int> ClosedPorts { get; set; } = [];
+
+    public Func<DriverInstance, long> CpuMsOf { get; set; } = _ => 0;
+
+    /// <summary>Whether the runs have outgoing connections.</summary>
+    public bool IsConnected { get; set; }
+
     /// <summary>False on a node without nftables.</summary>
     public bool CanForward { get; set; } = true;
 

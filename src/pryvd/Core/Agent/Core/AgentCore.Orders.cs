@@ -171,9 +171,19 @@ public sealed partial class AgentCore
 
     private static bool IsCrash(DriverInstance run) => run.End!.Cause is not (RunEndCause.Stopped or RunEndCause.Fenced);
 
-    /// <summary>Resets the crash history and start failures when the assignment has changed.</summary>
+    /// <summary>Resets what is known about crashes, start failures and routed ports when the assignment has changed.</summary>
     private InstanceRuntime ApplyAssignmentChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
+        if (
+            !previous
+                .Spec.Routes.Select(route => route.Port)
+                .ToHashSet()
+                .IsSupersetOf(assignment.Spec.Routes.Select(route => route.Port))
+        )
+        {
+            runtime = runtime with { ListeningRun = null, Listeners = null };
+        }
+
         var isNewGeneration = previous.Generation != assignment.Generation;
         if (
             !isNewGeneration

@@ -71,6 +71,7 @@ public sealed partial class AgentCore
         && !runtime.StopRequested.Contains(run.Run)
         && (
             status.State == InstanceState.Healthy
+            || ServesOtherRoutes(runtime)
             || (
                 runtime.AdoptedRun == run.Run
                 && runtime.Health?.Run != run.Run
@@ -142,16 +143,15 @@ public sealed partial class AgentCore
         runtime.Listeners?.Run == runtime.Current?.Run ? runtime.Listeners : null;
 
     /// <summary>
-    /// Keeps a container from counting as healthy while a routed port is open only on its loopback address. A check that runs
-    /// inside the container cannot notice this.
+    /// Keeps a container from counting as healthy until it has listened on its routed ports. Many containers have no health
+    /// check, and a check that runs inside cannot notice that a port is open only on the loopback address.
     /// </summary>
     private LocalStep RequireReachable(InstanceRuntime runtime, LocalStep step)
     {
         if (
             step.State != InstanceState.Healthy
-            || runtime is not { Assignment: { } assignment, Current: { } run }
+            || runtime is not { Assignment: { Spec.Image: not null } assignment, Current: { } run }
             || runtime.ListeningRun == run.Run
-            || !PartNetworks.HasOwnAddress(assignment)
             || !HasRoutes(assignment)
             || !runtime.IsUpToDate(run)
         )
@@ -160,14 +160,52 @@ public sealed partial class AgentCore
         }
 
         var listeners = ListenersOf(runtime);
-        if (listeners is null or { LoopbackPort: not null } || _nowMs < run.StartedBootMs + ListenWatchMs)
+        var mustListen = MustListen(runtime);
+        var status = listeners?.FindLoopbackStatus(_nowMs);
+        if (status is null && mustListen)
+        {
+            status = listeners?.FindClosedStatus((assignment.Parent ?? assignment).Spec.EffectiveUpdatePolicy, _nowMs);
+        }
+
+        if (listeners is null || status is not null || _nowMs < run.StartedBootMs + ListenWatchMs)
         {
             ReadSockets(RuntimeOf(runtime.Instance));
         }
 
-        var isUnknown = listeners is null && !runtime.Serves && runtime.AdoptedRun != run.Run;
-        return isUnknown ? LocalStep.Wait : listeners?.FindLoopbackStatus(_nowMs) ?? step;
+        if (listeners is null && mustListen && !runtime.Serves)
+        {
+            return runtime.AdoptedRun == run.Run ? LocalStep.Status(InstanceState.Starting, "") : LocalStep.Wait;
+        }
+
+        return status ?? step;
     }
+
+    /// <summary>Whether a closed routed port means that the container is not ready.</summary>
+    private bool MustListen(InstanceRuntime runtime)
+    {
+        var (assignment, run) = (runtime.Assignment!, runtime.Current!);
+
+        // A restart or an upgrade of the daemon does not change the verdict on a running container.
+        var wasHealthy =
+            runtime.AdoptedRun == run.Run
+            && runtime.Recorded is { State: InstanceState.Healthy } recorded
+            && recorded.SpecVersion == run.SpecVersion;
+
+        // A container that shares this one's network may open the port, and may wait for this one to become healthy.
+        var awaitsOtherPart = Parts(runtime)
+            .Any(other => OwnerOfNetwork(other)?.Instance == runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));
+        return !wasHealthy
+            && !awaitsOtherPart
+            && assignment.Role != InstanceRole.Follower
+            && assignment.Spec.Cloned is not { IsIsolated: true }
+            && ContainerSettings.UseNodeKernel(assignment.Spec.Container);
+    }
+
+    /// <summary>A container with a closed routed port is not healthy, but its other routes keep working.</summary>
+    private bool ServesOtherRoutes(InstanceRuntime runtime) =>
+        runtime.ListeningRun != runtime.Current!.Run
+        && ListenersOf(runtime) is { HasOpenRoute: true }
+        && LocalDiff.Running(runtime, runtime.Current, _nowMs).State == InstanceState.Healthy;
 
     /// <summary>
     /// Whether a process must keep running to finish its open requests. The wait starts when new requests are routed elsewhere.
@@ -284,13 +322,12 @@ public sealed partial class AgentCore
         }
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port))).ToList();
-        var loopback = routed.Except(read.Listening).Intersect(read.Loopback).Select(port => (int?)port).FirstOrDefault();
-        var sinceMs = ListenersOf(runtime) is { } last && last.LoopbackPort == loopback ? last.SinceMs : _nowMs;
+        var listeners = RunListeners.From(read, routed, ListenersOf(runtime), _nowMs);
         var isFinishing = runtime.Draining?.SettledAtMs(StandIns.ProxyReloadMs) is { } settledAtMs && _nowMs >= settledAtMs;
         _instances[read.Instance] = runtime with
         {
-            Listeners = new RunListeners(read.Run, read.Listening.Count > 0, loopback, sinceMs),
-            ListeningRun = routed.All(read.Listening.Contains) ? read.Run : runtime.ListeningRun,
+            Listeners = listeners,
+            ListeningRun = listeners.ClosedPort is null ? read.Run : runtime.ListeningRun,
             OpenConnections = isFinishing
                 ? runtime.OpenConnections?.Intersect(read.Connections) ?? read.Connections.ToImmutableHashSet()
                 : null,

@@ -62,6 +62,12 @@ public abstract record AgentEvent
     {
         /// <summary>The ports on which a container listens at its loopback address.</summary>
         public IReadOnlyList<int> Loopback { get; init; } = [];
+
+        /// <summary>The CPU time of the process and its descendants. Measured only while a requested port is closed.</summary>
+        public long CpuMs { get; init; }
+
+        /// <summary>Whether a container has an open connection to another address, such as that of its database.</summary>
+        public bool IsConnected { get; init; }
     }
 
     /// <summary>The result of <see cref="AgentEffect.Forward"/>.</summary>

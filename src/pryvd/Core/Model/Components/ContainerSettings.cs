@@ -36,6 +36,10 @@ public static class ContainerSettings
         setting is Entrypoint or Shares
         || (setting == Labels && text.Contains($"${{{ClusterVariables.Prefix}", StringComparison.Ordinal));
 
+    /// <summary>gVisor and Kata Containers have their own network stack, whose sockets the node cannot see.</summary>
+    public static bool UseNodeKernel(IReadOnlyDictionary<string, IReadOnlyList<string>> settings) =>
+        settings.GetValueOrDefault("runtime") is null or ["runc" or "crun" or "nvidia"];
+
     /// <summary>Returns true if nodes that run pryvd 0.3 accept all of the stored container settings.</summary>
     internal static bool AreLegacyCompatible(JsonElement stored) =>
         stored

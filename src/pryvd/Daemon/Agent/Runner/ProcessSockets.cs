@@ -62,7 +62,12 @@ internal static class ProcessSockets
 
         var accepting = listening.Concat(request.Ports).ToHashSet();
         var connections = established.Where(item => accepting.Contains(item.Port)).Select(item => item.Ends).ToList();
-        return new AgentEvent.SocketsRead(request.Run.Instance, request.Run.Run, listening, connections) { Loopback = loopback };
+        return new AgentEvent.SocketsRead(request.Run.Instance, request.Run.Run, listening, connections)
+        {
+            Loopback = loopback,
+            IsConnected = established.Count > 0,
+            CpuMs = request.Ports.All(listening.Contains) ? 0 : ProcessTreeCpu.ReadMs(request.Run.Pid),
+        };
     }
 
     /// <summary>The kernel prints an address as 32-bit numbers in the machine's byte order.</summary>
