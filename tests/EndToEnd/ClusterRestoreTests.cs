@@ -45,6 +45,34 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
         await Nodes.SameDigestAsync();
     }
 
+    [ResticFact]
+    public async Task A_deploy_reaches_the_repository_by_itself_and_returns_with_the_data_that_it_wrote()
+    {
+        await Nodes.FormOneAsync();
+        await StartComponentsAsync(Component("notes", LogsStarts));
+        var request = await SetUpBackupsAsync();
+        await StartComponentsAsync(Component("notes", $"{LogsStarts}\nenvironment: {{ VERSION: '2' }}"));
+        await Until.Holds(
+            "the state is backed up",
+            async () =>
+                (await Nodes[0].CliJson("job", "list"))
+                    .Ok()
+                    .Json.GetProperty("jobs")
+                    .EnumerateArray()
+                    .Any(job => job.GetProperty("state").GetString() == "done"),
+            TimeSpan.FromMinutes(2)
+        );
+        (await Nodes[0].Cli("backup", "create", "notes", "--timeout", "90s")).Ok();
+        var spare = await Nodes.StartAsync("a");
+        NodeProcesses.KillAllAndWait(Nodes[0]);
+
+        await RestoreStateAsync(spare, request);
+
+        var restore = await spare.Restores.GetRestoreAsync(new GetRestoreRequest());
+        Assert.Equal(2, Assert.Single(restore.Instances).Version);
+        Assert.Empty(restore.Outdated);
+    }
+
     /// <summary>Counts the starts that each data folder has seen. The follower's folder is new, so it has seen one.</summary>
     private static List<int> CountStarts(params Node[] nodes) =>
         [
@@ -68,15 +96,21 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
             Component("each", $"{LogsStarts}\ncount: each_node"),
             Component("store", $"{LogsStarts}\nreplicas: 2\nhooks: {{ follow: ['true'], promote: ['true'] }}")
         );
+        var request = await SetUpBackupsAsync();
+        (await Nodes[0].Cli("backup", "create", "--detach")).Ok();
+        await WaitAsync("all data is backed up", async () =>
+            !(await Nodes[0].StatusAsync()).Backups.Contains("none yet", StringComparison.Ordinal)
+        );
+        return request;
+    }
+
+    private async Task<RestoreClusterRequest> SetUpBackupsAsync()
+    {
         var repository = Nodes[0].PathOf("backups");
         var key = (await Nodes[0].CliJson("backup", "setup", repository, "--keep", "all"))
             .Ok()
             .Json.GetProperty("key")
             .GetString();
-        (await Nodes[0].Cli("backup", "create", "--detach")).Ok();
-        await WaitAsync("all data is backed up", async () =>
-            !(await Nodes[0].StatusAsync()).Backups.Contains("none yet", StringComparison.Ordinal)
-        );
         var status = await Nodes[0].StatusAsync();
         return new RestoreClusterRequest
         {

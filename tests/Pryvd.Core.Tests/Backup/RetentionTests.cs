@@ -115,6 +115,33 @@ public sealed class RetentionTests
     private static BackupSubjects Subjects =>
         BackupSubjects.Create([new InstanceId("core", 0)], [new InstanceId("core", 1), new InstanceId("core", 3)]);
 
+    [Fact]
+    public void Backups_after_deploys_are_bounded_and_displace_no_other_backup()
+    {
+        var nightly = Enumerable.Range(1, 3).Select(day => Copy("cluster", Now.AddDays(-day)));
+        var removed = Enumerable.Range(1, 2).Select(hour => Copy("gone/0", Now.AddHours(-hour)));
+        var deploys = Enumerable
+            .Range(1, 20)
+            .Select(minute => Copy("cluster", Now.AddMinutes(-minute)) with { IsAfterDeploy = true })
+            .ToList();
+
+        var expired = Retention.Expired("last=3", [.. nightly, .. removed, .. deploys], Subjects, Now);
+
+        Assert.Equal(deploys.Skip(3).Reverse(), expired);
+    }
+
+    [Fact]
+    public void A_backup_after_a_deploy_expires_with_the_nightly_ones()
+    {
+        var nightly = Enumerable.Range(1, 3).Select(day => Copy("cluster", Now.AddDays(-day)));
+        var old = Copy("cluster", Now.AddDays(-4)) with { IsAfterDeploy = true };
+
+        Assert.Equal(
+            [old],
+            Retention.Expired("last=3", [.. nightly, old, Copy("cluster", Now) with { IsAfterDeploy = true }], Subjects, Now)
+        );
+    }
+
     private static StoredBackup Copy(string subject, DateTimeOffset time) =>
         new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
 

@@ -111,14 +111,41 @@ public sealed class RestoreCommandTests
     [Fact]
     public void The_record_of_a_restore_survives_a_restart()
     {
-        Restore(drillOf: "demo-8d3f");
+        Restore(drillOf: "demo-8d3f", version: 2);
 
         var row = Encoding.UTF8.GetString(_records.Rows[Tables.Cluster][ClusterRow.Key]);
         var read = ClusterRow.Read(ClusterRow.Key, row).Restoration!;
 
         Assert.Equal((BackupMs, "demo-8d3f", false), (read.StateMs, read.DrillOf, read.IsFinished));
         Assert.Equal(("0123abcd", BackupMs), read.Backups[new InstanceId("db", 0)]);
-        Assert.Equal(["db", "web"], read.Waiting);
+        Assert.Equal(2, read.Versions[new InstanceId("db", 0)]);
+        Assert.Equal(["web"], read.Waiting);
+        Assert.Equal(["db"], read.Outdated);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_component_stays_stopped_if_a_later_version_wrote_its_data(long version, bool isStarted)
+    {
+        Restore(drillOf: "demo-8d3f", version);
+        Apply(Decide(Decision(_records, JobDecision.Replace, "db", 0)));
+        Finish();
+
+        Assert.Equal(isStarted ? ["db", "web"] : ["web"], Started);
+        Assert.True(State.Cluster!.Restoration!.IsFinished);
+    }
+
+    [Fact]
+    public void A_restore_without_versions_stores_the_row_of_release_0_6()
+    {
+        Restore();
+
+        Assert.Equal(
+            $$"""{"state_ms":{{BackupMs}},"drill_of":"","backups":[{"instance":"db/0","id":"0123abcd","time_ms":{{BackupMs}}}],"waiting":["db","web"],"finished":false}""",
+            RestorationRow.Write(State.Cluster!.Restoration!)
+        );
     }
 
     [Fact]
@@ -143,7 +170,7 @@ public sealed class RestoreCommandTests
         Apply(Status("id1", _records.Assigned(spec.Name, 0), "healthy", homeMade: spec.KeepsData));
     }
 
-    private void Restore(string drillOf = "")
+    private void Restore(string drillOf = "", long version = 0)
     {
         var cluster = Make.Bootstrap().BootstrapCluster;
         cluster.Node = Make.Node("n1", "new", "9", 9);
@@ -158,6 +185,7 @@ public sealed class RestoreCommandTests
                     Instance = "db/0",
                     Id = "0123abcd",
                     TimeMs = BackupMs,
+                    Version = version,
                 },
             },
             Repository = { Make.Write("cluster", BackupSettings.ToKey, "\"/moved\"") },

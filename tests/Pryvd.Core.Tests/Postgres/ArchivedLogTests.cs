@@ -30,6 +30,22 @@ public sealed class ArchivedLogTests
             ArchivedLog.Between(Logs, Backups[1], Start.AddDays(10).AddMinutes(31)).Select(log => log.Id)
         );
 
+    [Theory]
+    [InlineData(50_000L, 3)]
+    [InlineData(70_000L, 4)]
+    [InlineData(null, 5)]
+    public void A_replayed_backup_has_the_version_that_was_deployed_at_its_end(long? atMs, long version)
+    {
+        const string json = """
+            [{"id":"b","hostname":"shop.db/0","time":"1970-01-01T00:00:10Z","tags":["cluster:c","pryvd-series:a","pryvd-version:3@1000"]},
+             {"id":"1","hostname":"log","time":"1970-01-01T00:01:20Z","tags":["pryvd-series:a","pryvd-batch:1","pryvd-version:4@60000"]},
+             {"id":"2","hostname":"log","time":"1970-01-01T00:02:00Z","tags":["pryvd-series:a","pryvd-batch:2","pryvd-version:5@90000"]},
+             {"id":"3","hostname":"log","time":"1970-01-01T00:02:00Z","tags":["pryvd-series:b","pryvd-batch:3","pryvd-version:9@1000"]}]
+            """;
+
+        Assert.Equal(version, RecoveryPoint.RollForward(Assert.Single(StoredBackup.ReadAll(json)), atMs).Version);
+    }
+
     [Fact]
     public void The_log_expires_with_the_last_backup_of_its_series() =>
         Assert.Equal(Logs, ArchivedLog.Expired(Logs, [Backup(day: 30) with { Series = "b" }]));

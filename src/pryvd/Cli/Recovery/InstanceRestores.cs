@@ -36,7 +36,11 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
 
         await call.Read(options => call.Daemon.Restores.FinishRestoreAsync(new FinishRestoreRequest(), options));
         var restore = await ReadAsync();
-        List<string> problems = [.. restore.Instances.Select(ProblemOf).OfType<string>()];
+        List<string> problems =
+        [
+            .. restore.Instances.Select(ProblemOf).OfType<string>(),
+            .. RestoreFindings.DescribeOutdated(restore),
+        ];
         try
         {
             await WaitUntilHealthyAsync(restore);
@@ -65,9 +69,10 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             {
                 var reply = await call.Once(options => call.Daemon.Backups.RestoreBackupAsync(request, options), RequestTimeout);
                 jobs.Add((instance.Instance, reply.Versions[0]));
+                var writer = instance.Version > 0 ? $"version {instance.Version} of {instance.Project}" : "an unrecorded version";
                 report(
                     instance.Instance,
-                    $"job {reply.Versions[0]} restores the backup of {call.Output.Time(instance.BackupMs)}"
+                    $"job {reply.Versions[0]} restores the backup of {call.Output.Time(instance.BackupMs)}, written by {writer}"
                 );
             }
             catch (RpcException failure) when (!call.Stop.IsCancellationRequested)

@@ -98,6 +98,8 @@ internal static class ClusterRestore
                 ["instance"] = instance.Instance,
                 ["backup"] = instance.Backup,
                 ["time"] = Times.Rfc3339(instance.BackupMs),
+                ["version"] = instance.Version > 0 ? instance.Version : null,
+                ["behind_database_ms"] = RestoreFindings.BehindDatabaseMs(restore, instance),
             }),
             ["not_started"] = JsonText.Map(restore.NotStarted),
         };
@@ -121,6 +123,11 @@ internal static class ClusterRestore
         if (restore.Instances.MinBy(instance => instance.BackupMs) is { } oldest)
         {
             yield return $"The oldest data, that of {oldest.Instance}, is from {Dated(oldest.BackupMs)}.";
+        }
+
+        foreach (var line in RestoreFindings.DescribeOlderFiles(restore))
+        {
+            yield return line;
         }
 
         foreach (var (component, reason) in restore.NotStarted)

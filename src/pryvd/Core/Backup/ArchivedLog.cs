@@ -23,6 +23,16 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
     /// <summary>How long a log is kept for a first backup that may still be running.</summary>
     private static readonly TimeSpan MaxAgeWithoutBackup = TimeSpan.FromDays(1);
 
+    public DeployedVersion? Version { get; init; }
+
+    /// <summary>Returns the versions that have written to a backup's log and are newer than the backup.</summary>
+    public static DeployedVersion[] VersionsAfter(IEnumerable<ArchivedLog> logs, StoredBackup backup) =>
+        [
+            .. logs.Where(log => log.Series == backup.Series && log.Version?.Number > backup.Version)
+                .Select(log => log.Version!)
+                .Distinct(),
+        ];
+
     /// <summary>Returns the snapshots that bring a backup to the given time, oldest first.</summary>
     public static List<ArchivedLog> Between(IEnumerable<ArchivedLog> logs, StoredBackup backup, DateTimeOffset until)
     {

@@ -15,24 +15,29 @@ internal sealed class BackupSeries
 
     /// <param name="rules">The retention policy.</param>
     /// <param name="copies">The backups; at least one.</param>
-    /// <param name="successors">
-    /// The times of backups that belong to another series. Those newer than this series' last backup count towards this series'
-    /// retention limits. Old backups thus expire even if no new ones are added.
+    /// <param name="placeholders">
+    /// The times of backups that belong to another series, and count towards this series' retention limits. Old backups thus
+    /// expire even if no new ones are added.
     /// </param>
     public BackupSeries(
         IReadOnlyList<(string Age, int Count)> rules,
         IEnumerable<StoredBackup> copies,
-        IEnumerable<DateTimeOffset> successors
+        IEnumerable<DateTimeOffset> placeholders
     )
     {
         _rules = rules;
 
         // Sort by id as well, so that the order is deterministic. Backup times have a resolution of one second and can be equal.
         var ordered = copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal);
-        _entries = [.. ordered.Select(copy => (copy.Time, (StoredBackup?)copy))];
-        Newest = _entries[^1].Copy!;
+        Newest = ordered.Last();
         NewestConsistent = ordered.LastOrDefault(copy => copy.IsPointInTime != false);
-        _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (StoredBackup?)null)));
+        _entries =
+        [
+            .. placeholders
+                .Select(time => (Time: time, Copy: (StoredBackup?)null))
+                .Concat(ordered.Select(copy => (copy.Time, Copy: (StoredBackup?)copy)))
+                .OrderBy(entry => entry.Time),
+        ];
     }
 
     /// <summary>Whether scheduled backups are added to this series of backups.</summary>

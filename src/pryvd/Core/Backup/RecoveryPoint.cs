@@ -27,6 +27,11 @@ public sealed record RecoveryPoint(string Backup, long? UntilMs)
             {
                 Id = FormattableString.Invariant($"{backup.Id}@{untilMs}"),
                 Time = DateTimeOffset.FromUnixTimeMilliseconds(untilMs),
+                Version = backup
+                    .LogVersions.Where(version => version.SinceMs <= untilMs)
+                    .Select(version => version.Number)
+                    .Append(backup.Version)
+                    .Max(),
             };
     }
 }

@@ -68,27 +68,35 @@ public static class Retention
     private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects)
     {
         var rules = BackupSettings.ParseRetention(keep).ToList();
-        var complete = copies.Where(copy => !copy.IsIncomplete).ToLookup(copy => copy.Subject, copy => copy.Time);
+        var complete = copies
+            .Where(copy => !copy.IsIncomplete && !copy.IsAfterDeploy)
+            .ToLookup(copy => copy.Subject, copy => copy.Time);
         var all = new List<BackupSeries>();
-        foreach (var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete)))
+        foreach (var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete, copy.IsAfterDeploy)))
         {
             var status = subjects.StatusOf(group.Key.Subject);
             var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
             // Retention rules delete old backups only as new ones are added, so without new backups the old ones would never
             // expire. In that case, count the newer backups of something else, such as the cluster state.
-            IEnumerable<DateTimeOffset> successors = [];
+            var newest = group.Max(copy => copy.Time);
+            IEnumerable<DateTimeOffset> placeholders = [];
             if (isRemoved)
             {
-                successors = complete[StoredBackup.ClusterSubject];
+                placeholders = complete[StoredBackup.ClusterSubject].Where(time => time > newest);
             }
             else if (group.Key.IsIncomplete)
             {
-                successors = complete[group.Key.Subject];
+                placeholders = complete[group.Key.Subject].Where(time => time > newest);
+            }
+            else if (group.Key.IsAfterDeploy)
+            {
+                // In a series of their own, the backups of a busy day neither displace the nightly ones nor outlive them.
+                placeholders = complete[group.Key.Subject];
             }
 
             all.Add(
-                new BackupSeries(rules, group, successors)
+                new BackupSeries(rules, group, placeholders)
                 {
                     IsScheduled = status != SubjectStatus.Unscheduled,
                     AgesWithOthers = isRemoved || group.Key.IsIncomplete,

@@ -64,6 +64,17 @@ public sealed record StoredBackup(
     /// <summary>The latest time to which the archived log can bring this backup, or null.</summary>
     public DateTimeOffset? LogUntil { get; init; }
 
+    /// <summary>Tag of a backup of the cluster state that a deploy has caused.</summary>
+    public const string AfterDeployTag = "after-deploy";
+
+    public bool IsAfterDeploy { get; init; }
+
+    /// <summary>The <see cref="DeployedVersion"/> that wrote the data, or 0 if it was not recorded.</summary>
+    public long Version { get; init; }
+
+    /// <summary>The later versions that have written to the archived log.</summary>
+    public IReadOnlyList<DeployedVersion> LogVersions { get; init; } = [];
+
     /// <summary>Number of segments in user/COMPONENT/NAME.</summary>
     private const int UserPathSegments = 3;
 
@@ -117,7 +128,13 @@ public sealed record StoredBackup(
         return
         [
             .. backups
-                .Select(backup => backup with { LogUntil = ArchivedLog.EndFor(logs, backups, backup) })
+                .Select(backup =>
+                    backup with
+                    {
+                        LogUntil = ArchivedLog.EndFor(logs, backups, backup),
+                        LogVersions = ArchivedLog.VersionsAfter(logs, backup),
+                    }
+                )
                 .OrderByDescending(copy => copy.Time),
         ];
     }
@@ -132,6 +149,9 @@ public sealed record StoredBackup(
                     batch,
                     item.GetProperty("time").GetDateTimeOffset()
                 )
+                {
+                    Version = DeployedVersion.Parse(Tag(TagsIn(item), DeployedVersion.TagPrefix)),
+                }
                 : null
         );
 
@@ -169,6 +189,8 @@ public sealed record StoredBackup(
                 Number(tags, SizeTag)
             )
             {
+                IsAfterDeploy = tags.Contains(AfterDeployTag),
+                Version = DeployedVersion.Parse(Tag(tags, DeployedVersion.TagPrefix))?.Number ?? 0,
                 Series = Tag(tags, ArchivedLog.SeriesTag) ?? "",
                 Started = Number(tags, ArchivedLog.StartTag) is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : default,
                 IsIncomplete = item.GetProperty("hostname").GetString()!.StartsWith(IncompletePrefix, StringComparison.Ordinal),

@@ -27,7 +27,7 @@ internal static class RestoreCommands
             return Reply.Invalid(error);
         }
 
-        ReplaceIdentity(transaction, command.Cluster!);
+        ReplaceIdentity(transaction, command);
         ReplaceNodes(transaction, command.Cluster!.Node);
         if (SetRepository(transaction, command.Repository) is { Code: not ReplyCodes.Ok } rejection)
         {
@@ -39,10 +39,11 @@ internal static class RestoreCommands
         var running = StopComponents(transaction);
         var backups = ResetInstances(transaction, command);
         var restoration = new Restoration(command.StateMs, command.DrillOf) { Backups = backups, Waiting = running };
+        restoration = WithVersions(restoration, command, transaction.State.Running);
         RecordBackups(transaction, restoration);
         if (restoration.IsDrill)
         {
-            restoration = restoration with { Waiting = [.. running.Intersect(DrillIsolation.Apply(transaction))] };
+            restoration = restoration with { Waiting = [.. restoration.Waiting.Intersect(DrillIsolation.Apply(transaction))] };
         }
 
         Store(transaction, restoration);
@@ -83,8 +84,10 @@ internal static class RestoreCommands
     private static void Store(StateTransaction transaction, Restoration restoration) =>
         transaction.Put(Tables.Cluster, transaction.State.Cluster! with { Restoration = restoration });
 
-    private static void ReplaceIdentity(StateTransaction transaction, BootstrapCluster identity)
+    private static void ReplaceIdentity(StateTransaction transaction, BeginRestore command)
     {
+        var identity = command.Cluster;
+        var required = command.Backups.Any(backup => backup.Version > 0) ? CommandVersions.Seventh : CommandVersions.Sixth;
         var cluster = transaction.State.Cluster! with
         {
             Id = identity.ClusterId,
@@ -92,7 +95,7 @@ internal static class RestoreCommands
             AuthorityCertificate = identity.AuthorityCertificate,
             WrappedKeys = identity.WrappedKeys,
             Keys = null,
-            ClusterVersion = Math.Max(transaction.State.Cluster.ClusterVersion, CommandVersions.Sixth),
+            ClusterVersion = Math.Max(transaction.State.Cluster.ClusterVersion, required),
         };
         transaction.Put(Tables.Cluster, cluster);
         ClusterCommands.Apply(transaction, new BeginEpoch { Epoch = cluster.Epoch.Next().Value });
@@ -218,6 +221,22 @@ internal static class RestoreCommands
         }
 
         return chosen.ToImmutable();
+    }
+
+    /// <summary>Records which versions wrote the data, and keeps older code from starting on data that may be migrated.</summary>
+    private static Restoration WithVersions(Restoration restoration, BeginRestore command, ComponentTables running)
+    {
+        var known = command
+            .Backups.Where(backup => backup.Version > 0)
+            .ToLookup(backup => backup.Instance, backup => backup.Version, StringComparer.Ordinal);
+        var versions = restoration
+            .Backups.Keys.Where(instance => known.Contains($"{instance}"))
+            .ToImmutableSortedDictionary(instance => instance, instance => known[$"{instance}"].First());
+        var outdated = versions
+            .Where(item => item.Value > Backup.DeployedVersion.Find(running, item.Key.Component)?.Number)
+            .Select(item => running.OwnerOrSelf(item.Key.Component));
+        List<string> withheld = [.. restoration.Waiting.Intersect(outdated)];
+        return restoration with { Versions = versions, Outdated = withheld, Waiting = [.. restoration.Waiting.Except(withheld)] };
     }
 
     private static Assignment WithoutData(Assignment assignment) =>

@@ -19,6 +19,13 @@ public sealed record Restoration(long StateMs, string DrillOf)
     /// <summary>The components that are stopped only until their data is restored.</summary>
     public IReadOnlyList<string> Waiting { get; init; } = [];
 
+    /// <summary>The version of its project that wrote the data of each instance, where that is known.</summary>
+    public ImmutableSortedDictionary<InstanceId, long> Versions { get; init; } =
+        ImmutableSortedDictionary<InstanceId, long>.Empty;
+
+    /// <summary>The components that the restore does not start, because their data was written by a later version.</summary>
+    public IReadOnlyList<string> Outdated { get; init; } = [];
+
     public bool IsFinished { get; init; }
 
     public bool IsDrill => DrillOf.Length > 0;

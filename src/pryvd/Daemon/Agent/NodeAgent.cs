@@ -127,6 +127,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Files = new RenderedFiles(self.Paths),
                 IsService = IsService,
                 Mirror = stop => ArtifactMirror.RunAsync(session, artifacts, fetcher, stop),
+                FetchArtifacts = stop => ArtifactMirror.CopyAsync(session, artifacts, fetcher, stop),
             };
             var runner = new AgentRunner(
                 context,

@@ -60,6 +60,7 @@ internal sealed class ClusterRestoreService(NodeHost host, Reads reads, Writes w
             Finished = restoration.IsFinished,
             StateMs = restoration.StateMs,
             Instances = { instances.Select(instance => Describe(state, restoration, instance)) },
+            Outdated = { restoration.Outdated.Where(name => state.Running.Components.GetValueOrDefault(name)?.Stopped == true) },
         };
         foreach (var component in state.Running.Components.Values.Where(item => item is { Stopped: true, Spec.Owner: "" }))
         {
@@ -83,7 +84,13 @@ internal sealed class ClusterRestoreService(NodeHost host, Reads reads, Writes w
 
     private static RestoredInstance Describe(ClusterState state, Restoration restoration, InstanceId instance)
     {
-        var described = new RestoredInstance { Instance = instance.ToString(), State = "no_backup" };
+        var described = new RestoredInstance
+        {
+            Instance = instance.ToString(),
+            State = "no_backup",
+            Project = state.Running.OwnerOrSelf(instance.Component),
+            Version = restoration.Versions.GetValueOrDefault(instance),
+        };
         if (!restoration.Backups.TryGetValue(instance, out var backup))
         {
             return described;

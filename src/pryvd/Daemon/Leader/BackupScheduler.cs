@@ -29,6 +29,11 @@ internal sealed class BackupScheduler(MemberSession session)
             var backup = new JobChange(BackupJob.Create(state, [.. databases, BackupJob.Cluster]), []);
             await StartAsync(backup, BackupSettings.ScheduleKey, "the backup from which the archived log starts");
         }
+        else if (DeployBackups.IsDue(state, session.Time.NowMs))
+        {
+            var backup = new JobChange(DeployBackups.CreateJob(state), []);
+            await StartAsync(backup, BackupSettings.ToKey, "a backup of the cluster state after a deploy");
+        }
         else if (TestedRestores.FindDue(state, session.Time.NowMs) is { } component)
         {
             var test = RestoreTestJob.Create(state.Running, component.Spec, isRoot: Environment.IsPrivilegedProcess);

@@ -60,6 +60,15 @@ internal sealed record LostClusterBackups(
         );
     }
 
+    /// <summary>Returns the components that have backups, but were created after the state was saved.</summary>
+    public IReadOnlyList<string> FindUnknown(ClusterState saved) =>
+        [
+            .. Instances
+                .Where(backup => backup.Time > State.Time)
+                .Select(backup => backup.Subject.Split('/')[0])
+                .Except(saved.Running.Components.Keys),
+        ];
+
     private static StoredBackup? Choose(List<StoredBackup> series, RestoreQuery query, List<string> warnings)
     {
         var choice = CopyPolicy.ChooseForRestore(

@@ -24,6 +24,8 @@ namespace Pryvd.Membership;
 /// <param name="artifacts">The folder of this node's artifacts.</param>
 internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, Model.Actor actor, string artifacts)
 {
+    private const int MaxNamesLength = 200;
+
     private string Download => Path.Combine(host.Folder.Path, "restore");
 
     public async Task RunAsync(Action<string> report, CancellationToken cancel)
@@ -41,7 +43,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
                 $"fetching the cluster state and the images of {ClusterTimeText.Format(source.State.Time.ToUnixTimeMilliseconds())}"
             );
             await source.Catalog.FetchAsync(source.State.Id, Download, report, cancel);
-            await InstallAsync(source, recovery, cancel);
+            await InstallAsync(source, recovery, report, cancel);
         }
         finally
         {
@@ -51,7 +53,12 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
         await host.StartSessionAsync();
     }
 
-    private async Task InstallAsync(LostClusterBackups source, RecoveryKey recovery, CancellationToken cancel)
+    private async Task InstallAsync(
+        LostClusterBackups source,
+        RecoveryKey recovery,
+        Action<string> report,
+        CancellationToken cancel
+    )
     {
         using var scratch = new ScratchFolder(host.Folder.Path);
         BootstrapCluster identity;
@@ -59,6 +66,13 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
         {
             store.InstallSnapshot(Path.Combine(Download, "backup", StoredBackup.StateFile));
             var lost = await RequireRestorableAsync(store.Read().State, cancel);
+            if (source.FindUnknown(store.Read().State) is { Count: > 0 } unknown)
+            {
+                report(
+                    $"warning: the backups of {Clip.To(string.Join(", ", unknown), MaxNamesLength)} are not restored, because these components are newer than the saved state. Apply their files, and use 'pryvd backup restore'."
+                );
+            }
+
             using var ring = KeyRing.Unwrap(recovery, lost.WrappedKeys.Span, lost.Id);
             var keys = ring.All[0];
             FinishResealing(store, ring, keys);
@@ -137,6 +151,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
                     Instance = backup.Subject,
                     Id = backup.Id,
                     TimeMs = backup.Time.ToUnixTimeMilliseconds(),
+                    Version = backup.Version,
                 }
             );
         }

@@ -34,6 +34,7 @@ internal sealed class LogArchive(Repository repository)
     {
         var saved = "";
         var tags = $"{ArchivedLog.SeriesTag}{log.Series},{ArchivedLog.BatchTag}{log.Batch}";
+        tags += log.Version is { } version ? $",{version.Tag}" : "";
         string[] parent = log.Id.Length > 0 ? ["--parent", log.Id] : [];
         var errors = await new Restic(repository)
         {

@@ -16,10 +16,12 @@ internal static class RestorationRow
                         .Text("instance", backup.Key.ToString())
                         .Text("id", backup.Value.Id)
                         .Number("time_ms", backup.Value.TimeMs)
+                        .OptionalNumber("version", restoration.Versions.GetValueOrDefault(backup.Key))
                 )
             )
             .Texts("waiting", restoration.Waiting)
             .Flag("finished", restoration.IsFinished)
+            .OptionalText("outdated", string.Join(' ', restoration.Outdated))
             .EndText();
 
     public static Restoration Read(RowReader row) =>
@@ -29,6 +31,10 @@ internal static class RestorationRow
                     KeyValuePair.Create(item.Instance(), (item.Text("id"), item.Number("time_ms")))
                 )
                 .ToImmutableSortedDictionary(),
+            Versions = row.Objects("backups", item => KeyValuePair.Create(item.Instance(), item.OptionalNumber("version")))
+                .Where(item => item.Value > 0)
+                .ToImmutableSortedDictionary(),
+            Outdated = row.OptionalText("outdated").Split(' ', StringSplitOptions.RemoveEmptyEntries),
             Waiting = row.Texts("waiting"),
             IsFinished = row.Flag("finished"),
         };

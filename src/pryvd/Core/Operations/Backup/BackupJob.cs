@@ -63,10 +63,13 @@ public static class BackupJob
     public static Job Create(ClusterState state, IEnumerable<string> names)
     {
         var ordered = names.OrderBy(name => JobOn(state, name) is not null).ToList();
+
+        // The backup after a deploy starts by itself, so a request for the cluster state waits for it instead of being refused.
+        var waits = ordered[0] == Cluster && JobOn(state, Cluster)?.Get(DeployBackups.IsAfterDeploy) == true;
         return new Job
         {
             Kind = Name,
-            Subjects = [SubjectOf(ordered[0])],
+            Subjects = waits ? [] : [SubjectOf(ordered[0])],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }.With(SubjectNames, ordered);
@@ -217,6 +220,11 @@ public static class BackupJob
         };
         if (input.IsResponsive(node))
         {
+            if (name == Cluster)
+            {
+                reordered = reordered.With(DeployBackups.Fingerprint, DeployBackups.FingerprintOf(input.State));
+            }
+
             return StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, node)}") with
             {
                 Job = reordered with { Subjects = [SubjectOf(name)], Work = task },
@@ -295,8 +303,12 @@ public static class BackupJob
     private static StepResult Prune(Job job, StepInput input)
     {
         var result = job.Work is { } work ? input.ResultOf(work) : null;
+        var settings = BackupSettings.From(input.State.Vars);
+
+        // Deleting locks the whole repository, so a deploy leaves it to the next scheduled backup.
         if (
-            BackupSettings.From(input.State.Vars).Keep.Length == 0
+            settings.Keep.Length == 0
+            || (job.Get(DeployBackups.IsAfterDeploy) && settings.Schedule.Length > 0)
             || result is { State: not WorkState.Running }
             || (job.Work is { } current && IsDeadOrRemoved(input, current.Node))
         )
@@ -442,6 +454,11 @@ public static class BackupJob
 
     /// <summary>Returns everything that the job backs up. Its subjects have only the current item.</summary>
     public static IReadOnlyList<string> AllOf(Job job) => job.Get(SubjectNames);
+
+    internal static bool HasSaved(Job job, string name) =>
+        Finished(job).Any(item => item.Name == name && item.Result != FailedResult);
+
+    internal static bool AwaitsSave(Job job, string name) => job.Get(SubjectNames).Skip(DoneCountOf(job)).Contains(name);
 
     public static string DisplayName(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 

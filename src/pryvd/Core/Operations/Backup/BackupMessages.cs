@@ -24,6 +24,7 @@ public static class BackupMessages
             TimeMs = backup.Time.ToUnixTimeMilliseconds(),
             Incomplete = backup.IsIncomplete,
             Series = backup.Series,
+            AfterDeploy = backup.IsAfterDeploy,
         };
         if (backup.Size is { } bytes)
         {
@@ -51,6 +52,7 @@ public static class BackupMessages
         {
             IsIncomplete = info.Incomplete,
             Series = info.Series,
+            IsAfterDeploy = info.AfterDeploy,
             IsPointInTime = info.HasConsistent ? info.Consistent : null,
         };
 

@@ -51,7 +51,7 @@ internal static class ArtifactMirror
     }
 
     /// <summary>Fetches the missing artifacts. Returns true if all artifacts are now stored on this node.</summary>
-    private static async Task<bool> CopyAsync(
+    public static async Task<bool> CopyAsync(
         ClusterSession session,
         ArtifactStore store,
         ArtifactFetcher fetcher,

@@ -88,6 +88,9 @@ internal sealed record AgentContext
     /// <summary>Copies all artifacts that the cluster references to this node. Runs until cancelled.</summary>
     public required Func<CancellationToken, Task> Mirror { get; init; }
 
+    /// <summary>Tries once to fetch the artifacts that the cluster references and this node lacks.</summary>
+    public required Func<CancellationToken, Task> FetchArtifacts { get; init; }
+
     private const string ReportMethod = "/pryv.internal.v1.Peer/ReportAgent";
 
     /// <summary>Sends one report to the current leader.</summary>

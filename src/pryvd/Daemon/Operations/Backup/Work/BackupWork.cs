@@ -75,7 +75,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             request,
             stop =>
                 request.Work.Command == StoredBackup.ClusterSubject
-                    ? SaveStateAsync(stop)
+                    ? SaveStateAsync(request.Job, stop)
                     : SaveInstanceAsync(request.Job.Id, runner.RequireLocalAssignment(request.Work.Command), stop),
             cancel
         );
@@ -127,6 +127,11 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         }
 
         var backupRequest = runner.CreateSaveRequest(assignment.Instance.First.ToString(), assignment.Generation, ".");
+        if (DeployedVersion.Find(context.Session.Store.Read().State.Running, assignment.Instance.Component) is { } version)
+        {
+            backupRequest = backupRequest with { Tags = [.. backupRequest.Tags, version.Tag] };
+        }
+
         if (await _copies.PrepareAsync(job, assignment, cancel) is { } copy)
         {
             if (BackupJob.ArchivesLog(context.Session.Store.Read().State, assignment))
@@ -157,22 +162,26 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             : new PreparedBackup(home, backupRequest);
     }
 
-    private async Task<PreparedBackup> SaveStateAsync(CancellationToken cancel)
+    private async Task<PreparedBackup> SaveStateAsync(Job job, CancellationToken cancel)
     {
         Directory.CreateDirectory(StateFolder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(context.Self.Paths.Artifacts);
         var file = $"{StateFolder}/{StoredBackup.StateFile}";
         File.Delete(file);
+
+        // The images of a recent deploy may still be on their way to this node.
+        await context.FetchArtifacts(cancel);
         RequireFreeSpace();
         await Task.Run(() => context.Session.Store.SaveSnapshot(file, cancel), cancel);
+        var task = runner.CreateSaveRequest(
+            StoredBackup.ClusterSubject,
+            0,
+            Path.GetRelativePath(context.Self.Paths.Data, file),
+            Path.GetFileName(context.Self.Paths.Artifacts)
+        );
         return new PreparedBackup(
             context.Self.Paths.Data,
-            runner.CreateSaveRequest(
-                StoredBackup.ClusterSubject,
-                0,
-                Path.GetRelativePath(context.Self.Paths.Data, file),
-                Path.GetFileName(context.Self.Paths.Artifacts)
-            )
+            job.Get(DeployBackups.IsAfterDeploy) ? task with { Tags = [.. task.Tags, StoredBackup.AfterDeployTag] } : task
         );
     }
 

@@ -166,6 +166,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         var environment = repository.Environment.ToDictionary();
         environment["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         var archive = new LogArchive(repository with { Environment = environment });
+        log = log with { Version = DeployedVersion.Find(context.Session.Store.Read().State.Running, primary.Instance.Component) };
         log = log with { Id = await archive.SaveAsync($"{primary.Instance.First}", log, folder.FullName, names, cancel) };
         var maxBytes = Math.Min(MaxBatchBytes, new DriveInfo(folder.FullName).AvailableFreeSpace / 16);
         if (files.Count < MaxBatchFiles && files.Sum(file => file.Length) < maxBytes)

@@ -1,0 +1,77 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Decides when the cluster state and the images are backed up because a component was applied or deleted. Archived logs and
+/// backups of single components would otherwise be newer than the code that a restore can start.
+/// </summary>
+public static class DeployBackups
+{
+    /// <summary>The delay keeps the backup from competing with the start of the new version.</summary>
+    private const long DelayMs = 20_000;
+
+    private const long MinIntervalMs = 60_000;
+    private const long RetryIntervalMs = 600_000;
+
+    public static readonly JobField<bool> IsAfterDeploy = JobField.Flag("after_deploy");
+
+    /// <summary>The <see cref="FingerprintOf">fingerprint</see> from just before the job saved the cluster state.</summary>
+    internal static readonly JobField<string> Fingerprint = JobField.Text("deployed");
+
+    public static Job CreateJob(ClusterState state) => BackupJob.Create(state, [BackupJob.Cluster]).With(IsAfterDeploy, true);
+
+    public static bool IsDue(ClusterState state, long nowMs)
+    {
+        var settings = BackupSettings.From(state.Vars);
+        var setupMs = state.PastMs(settings.RepositorySetMs);
+        if (settings.To.Length == 0 || state.Cluster?.Restoration is { IsDrill: true } or { IsFinished: false })
+        {
+            return false;
+        }
+
+        var jobs = state.Jobs.Values.Where(job => job.Kind == BackupJob.Kind.Name).ToList();
+        if (jobs.Exists(job => job.IsOpen && BackupJob.AwaitsSave(job, BackupJob.Cluster)) || IsTooSoon(state, jobs, nowMs))
+        {
+            return false;
+        }
+
+        var saved = jobs.FindLast(job => BackupJob.HasSaved(job, BackupJob.Cluster));
+        var savedMs = state.PastMs(saved?.StartedMs ?? state.Backups.GetValueOrDefault(BackupJob.Cluster));
+        var firstUnsavedMs = Deployed(state)
+            .SelectMany(component => state.Running.Versions.ForComponent(component.Name))
+            .Select(version => (long?)state.PastMs(version.TimeMs))
+            .Where(timeMs => timeMs > Math.Max(savedMs, setupMs))
+            .Min();
+
+        // A deletion leaves no version, so only the fingerprint shows it.
+        var hasChanged = saved?.Get(Fingerprint) is { Length: > 0 } fingerprint
+            ? fingerprint != FingerprintOf(state)
+            : firstUnsavedMs is not null;
+        return hasChanged && nowMs >= (firstUnsavedMs ?? setupMs) + DelayMs;
+    }
+
+    /// <summary>Returns a text that changes when a component is created, changed or deleted.</summary>
+    internal static string FingerprintOf(ClusterState state)
+    {
+        var components = Deployed(state).ToList();
+        return FormattableString.Invariant($"{components.Count}-{components.Sum(item => item.Created + item.Version)}");
+    }
+
+    private static bool IsTooSoon(ClusterState state, List<Job> jobs, long nowMs)
+    {
+        if (jobs.FindLast(job => job.Get(IsAfterDeploy)) is not { } last)
+        {
+            return false;
+        }
+
+        var hasRecovered = jobs.Exists(job => job.Id >= last.Id && BackupJob.HasSaved(job, BackupJob.Cluster));
+        return nowMs < state.PastMs(last.StartedMs) + (hasRecovered ? MinIntervalMs : RetryIntervalMs);
+    }
+
+    /// <summary>A restore deletes the clones that are not backed up, so they need no backup of the state.</summary>
+    private static IEnumerable<Component> Deployed(ClusterState state) =>
+        state.Running.Components.Values.Where(item => !item.Deleting && item.Spec is not { Cloned: not null, Backup: false });
+}

@@ -1,0 +1,155 @@
+using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Operations;
+using Pryvd.Tests.Commands;
+using static Pryvd.Tests.Commands.ComponentCommandBuilder;
+
+namespace Pryvd.Tests.Operations;
+
+/// <summary>The repository gets the cluster state soon after each deploy, and not more often than once a minute.</summary>
+public sealed class DeployBackupTests
+{
+    private readonly MemoryRecords _records = Cluster(1).WithLatestVersion();
+    private readonly List<string> _actions = [];
+    private long _nowMs = Make.StartMs;
+
+    public DeployBackupTests()
+    {
+        Deploy("first");
+        Apply(Make.Set("cluster", BackupSettings.ToKey, "\"/backups\""));
+        Apply(Make.Set("cluster", BackupSettings.KeepKey, "\"last=3\""));
+    }
+
+    private ClusterState State => _records.State;
+
+    [Fact]
+    public void A_deploy_and_a_deletion_each_cause_one_backup()
+    {
+        Assert.Null(SecondsUntilDue());
+        Deploy("second");
+        Assert.Equal(20, SecondsUntilDue());
+        Start(DeployBackups.CreateJob(State));
+        Assert.Null(SecondsUntilDue());
+        Finish(WorkState.Done);
+        Assert.Null(SecondsUntilDue());
+
+        _nowMs += 60_000;
+        Apply(Delete("shop"));
+        Assert.Equal(0, SecondsUntilDue());
+    }
+
+    [Theory]
+    [InlineData(WorkState.Done, 60)]
+    [InlineData(WorkState.Failed, 600)]
+    public void A_deploy_during_the_backup_causes_another_one_after_an_interval(WorkState result, int seconds)
+    {
+        var startMs = Start(DeployBackups.CreateJob(State));
+        Step(WorkState.Running);
+        Deploy("second");
+        Finish(result);
+
+        Assert.Equal(seconds, SecondsUntilDue() + ((_nowMs - startMs) / 1_000));
+    }
+
+    [Fact]
+    public void A_backup_by_hand_makes_it_unnecessary_only_if_it_includes_the_state()
+    {
+        Deploy("second");
+        Start(BackupJob.Create(State, ["shop/0"]));
+        Finish(WorkState.Done);
+        Assert.NotNull(SecondsUntilDue());
+
+        Start(BackupJob.Create(State, [BackupJob.Cluster]));
+        Finish(WorkState.Done);
+        Assert.Null(SecondsUntilDue());
+    }
+
+    [Fact]
+    public void A_backup_by_hand_waits_for_it()
+    {
+        Start(DeployBackups.CreateJob(State));
+        Start(BackupJob.Create(State, [BackupJob.Cluster]));
+        Finish(WorkState.Done);
+
+        Assert.Equal([JobState.Done, JobState.Done], State.Jobs.Values.Select(job => job.State));
+    }
+
+    [Fact]
+    public void A_rehearsal_causes_no_backup()
+    {
+        var clone = Clones.SpecOf(State.Running.Components["shop"].Spec, "shop-rehearsal", isIsolated: true);
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(CloneJob.Create(clone, [Pryvd.Backup.BackupTaskSpec.Newest]))
+            )
+        );
+
+        Assert.Contains("shop-rehearsal", State.Running.Components.Keys);
+        Assert.Null(SecondsUntilDue());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void It_deletes_old_backups_only_if_no_schedule_does(bool hasSchedule)
+    {
+        if (hasSchedule)
+        {
+            Apply(Make.Set("cluster", BackupSettings.ScheduleKey, "\"0 3 * * *\""));
+        }
+
+        Start(DeployBackups.CreateJob(State));
+        Finish(WorkState.Done);
+
+        Assert.Equal(!hasSchedule, _actions.Contains(Pryvd.Model.Jobs.JobWork.Prune));
+    }
+
+    private int? SecondsUntilDue() =>
+        Enumerable
+            .Range(0, 3_600)
+            .Cast<int?>()
+            .FirstOrDefault(seconds => DeployBackups.IsDue(State, _nowMs + (1_000 * seconds!.Value)));
+
+    private void Deploy(string command) => Apply(Put(Spec("shop") with { Command = [command] }));
+
+    private long Start(Job job)
+    {
+        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))));
+        return _nowMs;
+    }
+
+    private void Finish(WorkState result)
+    {
+        for (var steps = 0; State.Jobs.Values.Any(job => job.IsOpen); steps++)
+        {
+            Assert.True(steps < 20, "the job does not end");
+            Step(result);
+        }
+    }
+
+    private void Step(WorkState result)
+    {
+        var input = new StepInput
+        {
+            State = State,
+            Leader = new("id1"),
+            IsResponsive = _ => true,
+            ResultOf = work => new WorkResult(work.Id, result, "1 KiB"),
+        };
+        var job = State.Jobs.Values.First(job => job.IsOpen);
+        _actions.Add(job.Work?.Action ?? "");
+        if (JobRules.Next(job, input) is { } change)
+        {
+            Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
+        }
+    }
+
+    private void Apply(CommandEnvelope envelope)
+    {
+        var reply = _records.Apply(envelope.At(_nowMs += 1_000));
+        Assert.True(reply.Code == ReplyCodes.Ok, reply.Message);
+    }
+}
