@@ -10,6 +10,7 @@ from .job_runner import CPUS, Job, Limit, Mode
 from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
+POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
 PREVIOUS_RELEASE = "3dac8157"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
@@ -135,6 +136,7 @@ def all_jobs() -> Iterator[Job]:
         yield machine_job(name, Mode.ALONE if name == STORY else schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
     for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
         yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
+    yield Job("postgres", POSTGRES, Mode.ALONE, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
 
     groups = schedule.list_groups(dotnet.assembly("EndToEnd"))

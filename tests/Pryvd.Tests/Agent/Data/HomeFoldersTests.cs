@@ -254,14 +254,9 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.False(Directory.Exists(own));
     }
 
-    [Fact]
+    [OtherDiskFact]
     public void A_folder_on_another_disk_is_not_moved_and_the_error_explains_how_to_copy_it()
     {
-        if (!Directory.Exists(Memory) || new DriveInfo(Memory).DriveFormat == new DriveInfo(_folder.Path).DriveFormat)
-        {
-            return;
-        }
-
         _elsewhere = Directory.CreateDirectory($"{Memory}/{Path.GetFileName(_folder.Path)}").FullName;
         var assignment = Make.Assignment(Make.Core0, 7) with { HomeMade = true };
         Assert.Contains(
@@ -395,14 +390,9 @@ public sealed class HomeFoldersTests : IDisposable
         );
     }
 
-    [Fact]
+    [ProgramFact("sh", asRoot: true)]
     public void A_run_as_user_gets_to_its_home_and_to_nothing_else()
     {
-        if (Environment.UserName != "root")
-        {
-            return;
-        }
-
         File.WriteAllText(_folder.In("state-0.db"), "");
         File.SetUnixFileMode(_folder.In("state-0.db"), (UnixFileMode)0b110_100_100);
         Folders.Ensure(Make.Assignment(Make.Core0, 7, Make.Spec("core") with { User = "nobody" }));
@@ -546,5 +536,16 @@ public sealed class HomeFoldersTests : IDisposable
         File.WriteAllText(Path.Combine(folder, "data"), $"of {name}");
         File.SetUnixFileMode(Path.Combine(folder, "data"), (UnixFileMode)0b110_100_000);
         return folder;
+    }
+
+    [AttributeUsage(AttributeTargets.Method)]
+    private sealed class OtherDiskFactAttribute : FactAttribute
+    {
+        public OtherDiskFactAttribute()
+        {
+            var isOther =
+                Directory.Exists(Memory) && new DriveInfo(Memory).DriveFormat != new DriveInfo(Path.GetTempPath()).DriveFormat;
+            Skip = isOther ? null : $"{Memory} is missing, or has the file system of the temporary folder";
+        }
     }
 }
