@@ -38,6 +38,14 @@ public sealed class UpgradeChecksTests
         Assert.Equal(expected, UpgradeChecks.IsDowngrade(Survey(Good), version));
 
     [Theory]
+    [InlineData("0.5.0", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.0.9", false)]
+    public void An_upgrade_cannot_skip_a_release(string running, bool skips) =>
+        Assert.Equal(skips, UpgradeChecks.SkipsRelease(new Node { Version = running }, "0.7.0~git20260101.bbb-1"));
+
+    [Theory]
     [InlineData("", true)]
     [InlineData("package=incomplete", false)]
     [InlineData("program_version=0.9.1", false)]

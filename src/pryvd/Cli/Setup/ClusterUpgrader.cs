@@ -88,6 +88,14 @@ internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOption
                 );
             }
 
+            if ((await NodesAsync()).FirstOrDefault(node => UpgradeChecks.SkipsRelease(node, version)) is { } old)
+            {
+                setup.AddProblem(
+                    old.Name,
+                    $"{alike.Key.Package.Path} does not run beside this node's pryvd {old.Version}. Upgrade one release at a time."
+                );
+            }
+
             pending.AddRange(alike.Where(node => !UpgradeChecks.IsUpToDate(node.Survey, version)));
         }
 

@@ -38,6 +38,13 @@ internal static class UpgradeChecks
     public static bool IsDowngrade(MachineSurvey machine, string packageVersion) =>
         MachineChecks.VersionOf(packageVersion) < MachineChecks.VersionOf(machine.PackageVersion);
 
+    /// <summary>A release runs only beside the one before it. A version below 0.1 is a development build.</summary>
+    public static bool SkipsRelease(Node node, string packageVersion)
+    {
+        var (running, next) = (MachineChecks.VersionOf(node.Version), MachineChecks.VersionOf(packageVersion));
+        return running.Major == next.Major && running >= new Version(0, 1) && next.Minor > running.Minor + 1;
+    }
+
     /// <summary>Returns a program's version as its daemon reports it, without the suffix that names the commit.</summary>
     public static string ReleaseOf(string programVersion) => programVersion.Split('-', '+')[0];
 

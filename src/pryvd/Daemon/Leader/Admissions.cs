@@ -60,6 +60,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var state = session.Store.Read().State;
         RequireUsable(state, token, request.Node?.Name ?? "", csr, session.Time.NowMs);
         var record = request.Node ?? throw Errors.Invalid("The request does not specify a node.");
+        RequireCompatible(record);
         var known = state.Nodes.FindActive(record.Name);
         RequireNameFree(session, known, csr);
         RequireNewMember(session, known, csr, record.Member);
@@ -101,6 +102,18 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             reply.Node.Member.Length > 0 ? $"member {reply.Node.Member}" : "an observer"
         );
         return Answer(session, reply.Node);
+    }
+
+    /// <summary>The command compares only with the cluster version, which stays low until a newer feature is used.</summary>
+    internal static void RequireCompatible(NodeRecord record)
+    {
+        if (record.CommandVersion < CommandVersions.MinCompatible)
+        {
+            throw Errors.Conflict(
+                $"The node runs pryvd {CommandVersions.ReleaseOf(record.CommandVersion)}, which is too old for this cluster. Install "
+                    + $"{CommandVersions.ReleaseOf(CommandVersions.Known)} on it first."
+            );
+        }
     }
 
     private async Task<RejoinReply> RejoinAsync(RejoinRequest request, Actor actor)
