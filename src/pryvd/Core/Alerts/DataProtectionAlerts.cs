@@ -200,10 +200,11 @@ internal static class DataProtectionAlerts
 
     private static IEnumerable<Notice> LonePrimaries(ClusterState state, long nowMs) =>
         from primary in state.Running.Assignments.All
-        where
-            primary is { Role: InstanceRole.Primary, Spec.IsSynchronous: true, Quorum.Awaited: 0 }
-            && state.Running.IsServing(primary)
-        where primary.SyncMs > 0 || HasLasted(state, state.Running.StatusOf(primary)!.SinceMs, CatchUpGrace, nowMs)
+        where primary is { Role: InstanceRole.Primary, Spec.IsSynchronous: true, Quorum.Awaited: 0, Wanted: true }
+        // A primary whose check gives no result stays in the state 'starting', and may accept writes all the same.
+        let status = state.Running.StatusOf(primary)
+        where status is { State: InstanceState.Healthy or InstanceState.Starting }
+        where (primary.SyncMs > 0 && state.Running.IsServing(primary)) || HasLasted(state, status.SinceMs, CatchUpGrace, nowMs)
         let effect = primary.Spec.Parts[0].WithoutFollower == WithoutFollower.Refuse
             ? "commits wait until one is back"
             : "new commits exist on one machine only"
