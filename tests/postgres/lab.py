@@ -29,7 +29,6 @@ default_ulimits = ["nofile=1000:1000", "nproc=1000:1000"]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "none"
-exit_command_delay = 5
 [network]
 network_backend = "netavark"
 """

@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 import backups
+import checks
 import faults
 import large
 import operations
@@ -15,7 +16,7 @@ import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-STEPS = {step.__name__: step for step in (*operations.ALL, *backups.ALL, *faults.ALL, *large.ALL, *users.ALL)}
+STEPS = {step.__name__: step for step in (*operations.ALL, *backups.ALL, *checks.ALL, *faults.ALL, *large.ALL, *users.ALL)}
 
 
 def main() -> None:

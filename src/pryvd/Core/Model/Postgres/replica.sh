@@ -3,6 +3,13 @@
 set -euo pipefail
 shopt -s nullglob dotglob
 
+# This comes first, so that a check does not parse the whole script twice.
+as_owner=()
+if ((EUID == 0)); then
+    if hash gosu 2> /dev/null; then as_owner=(gosu postgres); else as_owner=(su-exec postgres); fi
+    [[ $1 == start || $1 == backup ]] || exec "${as_owner[@]}" bash "$0" "$@"
+fi
+
 role=${PRYVD_ROLE:-alone}
 name=pryvd_${PRYVD_COPY:-0}
 account=pryvd_replication
@@ -11,6 +18,7 @@ state=$REPLICA_STATE
 run=$REPLICA_RUN
 stall_seconds=30
 follower_wait_seconds=10
+session_seconds=30
 page_bytes=8192
 own_settings='^(primary_conninfo|primary_slot_name|synchronous_standby_names) '
 
@@ -29,7 +37,8 @@ bytes() { echo $(((0x${1%/*} << 32) + 0x${1#*/})); }
 client() {
     PGUSER=$account PGPASSWORD=$REPLICA_PASSWORD PGDATABASE=postgres PGCONNECT_TIMEOUT=3 \
         PGOPTIONS='-c synchronous_commit=local -c default_transaction_read_only=off -c default_transaction_isolation=read\ committed
-            -c statement_timeout=0 -c log_statement=none -c log_min_duration_statement=-1 -c search_path=pg_catalog' "$@"
+            -c statement_timeout=0 -c idle_session_timeout=0 -c log_statement=none -c log_min_duration_statement=-1
+            -c search_path=pg_catalog' "$@"
 }
 
 here() {
@@ -38,14 +47,42 @@ here() {
     PGHOST=${pid_file[4]:-} PGPORT=${pid_file[3]:-} client "$@"
 }
 
-sql() { here psql -XAtq -v ON_ERROR_STOP=1 <<< "$1"; }
-primary() { echo "host=$(< "$run/primary") port=$(< "$run/port") keepalives_idle=5 keepalives_interval=2 keepalives_count=5"; }
-sql_primary() { client psql -XAtq -d "$(primary)" -c "$1"; }
+# The application may have taken all of max_connections. A replication connection counts towards max_wal_senders instead.
+sql() {
+    here psql -XAtq -v ON_ERROR_STOP=1 <<< "$1" ||
+        { (($? == 2)) && here psql -XAtq -v ON_ERROR_STOP=1 -d replication=database <<< "$1"; }
+}
 
-# Fails unless the primary is reachable and has been promoted.
+# Asks the session that 'watch' keeps open. Fails if there is none, or if it is busy or silent.
+ask_session() {
+    local request=$BASHPID.$RANDOM$RANDOM line rows='' has_begun=''
+    [[ -p $run/answers ]] || return 1
+    # Opening a pipe in both directions never blocks. Descriptor 6 only reads, so it ends when psql does.
+    # shellcheck disable=SC2094
+    exec 8<> "$run/queries" 7<> "$run/answers" 6< "$run/answers" 7>&-
+    flock -n 8 || return 1
+    printf '\\echo begin %s \\\\ %s; \\echo end %s\n' "$request" "${1//$'\n'/ }" "$request" >&8
+    # A hook that was killed may have left its answer in the pipe.
+    while IFS= read -r -t 2 line <&6; do
+        case $line in
+        "begin $request") has_begun=1 rows='' ;;
+        "end $request") [[ -n $has_begun ]] && printf %s "$rows" && return ;;
+        *) rows+=$line$'\n' ;;
+        esac
+    done
+    return 1
+}
+
+# Runs a frequent query that changes nothing.
+query() { (ask_session "$1") || sql "$1"; }
+
+primary() { echo "host=$(< "$run/primary") port=$(< "$run/port") keepalives_idle=5 keepalives_interval=2 keepalives_count=5"; }
+sql_primary() { client psql -XAtq -d "$(primary) ${2:-}" -c "$1"; }
+
+# Fails unless the primary is reachable and has been promoted. $1 has further connection parameters.
 primary_timeline() {
     local hex
-    hex=$(sql_primary 'select left(pg_walfile_name(pg_current_wal_lsn()), 8)') && echo $((0x$hex))
+    hex=$(sql_primary 'select left(pg_walfile_name(pg_current_wal_lsn()), 8)' "${1:-}") && echo $((0x$hex))
 }
 
 # A tablespace is outside the data directory, which is all that is copied again, backed up and restored. $1 runs the query.
@@ -135,8 +172,10 @@ maintain_slots() {
 
 # The position confirms to the cluster that commits wait for exactly the followers that it has chosen.
 primary_position() {
-    local answer position is_applied is_idle slots copies=${PRYVD_SYNC_COPIES// /}
-    answer=$(sql "select pg_current_wal_flush_lsn(),
+    local answer position is_applied is_idle slots copies=${PRYVD_SYNC_COPIES// /} ask=query
+    # Only a new connection proves that the postmaster has told all of its processes about a change.
+    [[ -e $run/settled ]] || ask=sql
+    answer=$($ask "select pg_current_wal_flush_lsn(),
         current_setting('synchronous_standby_names') = '$(wanted_standbys)' and not exists
             (select from pg_stat_replication where sync_priority > 0 and application_name !~ '^pryvd_[x$copies]$'),
         exists (select from pg_stat_activity where wait_event in ('CheckpointerMain', 'CheckpointWriteDelay')),
@@ -172,7 +211,8 @@ has_joined() {
     ! has "$state/joined" "$term" || return 0
     timeline=$(sql "select received_tli from pg_stat_wal_receiver where status = 'streaming' and sender_host = '$(< "$run/primary")'
         and latest_end_lsn >= pg_last_wal_replay_lsn()") &&
-        [[ -n $timeline && $timeline == "$(primary_timeline)" ]] && forget unused && record joined "$term" && forget rewound
+        [[ -n $timeline && $timeline == "$(primary_timeline replication=database)" ]] &&
+        forget unused && record joined "$term" && forget rewound
 }
 
 follower_position() {
@@ -180,7 +220,7 @@ follower_position() {
     has_joined || fail 'this replica has not streamed from its primary yet'
     for attempt in 1 2 3 4 5; do
         # The received position is null until all local WAL has been replayed.
-        position=$(sql "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+        position=$(query "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
             where pg_is_in_recovery() and pg_last_wal_receive_lsn() is not null
             and ('$PRYVD_PRIMARY_DEAD' = '' or not exists (select from pg_stat_wal_receiver))")
         [[ -z $position && -n $PRYVD_PRIMARY_DEAD ]] || break
@@ -199,7 +239,7 @@ promote() {
 check() {
     [[ -e $run/prepared ]] || fail 'the data is being prepared'
     local is_follower
-    is_follower=$(sql 'select pg_is_in_recovery()')
+    is_follower=$(query 'select pg_is_in_recovery()')
     if [[ $role == follower ]]; then
         [[ $is_follower == t && -e $state/joined ]] || fail 'this replica has not streamed from its primary yet'
     else
@@ -500,7 +540,7 @@ include '$run/role.conf'"
 stall_point() {
     local title='' process
     if [[ -e $run/term ]] && has "$state/joined" "$(< "$run/term")" &&
-        [[ $(sql "select count(*) from pg_stat_wal_receiver where status = 'streaming'") == 1 ]]; then
+        [[ $(query "select count(*) from pg_stat_wal_receiver where status = 'streaming'") == 1 ]]; then
         return
     fi
     [[ $(sql_primary "select not pg_is_in_recovery() and exists (select from pg_replication_slots where slot_name = '$name')") == t ]] || return
@@ -510,14 +550,26 @@ stall_point() {
     [[ $title =~ [0-9A-F]{24} ]] && echo "${BASH_REMATCH[0]:8} $(sql 'select pg_last_wal_replay_lsn()')"
 }
 
+# An open session says nothing about the postmaster, so it is replaced regularly. If that fails, checks connect by themselves.
+renew_session() {
+    if [[ -n $session ]] && kill -0 "$session" 2> /dev/null; then
+        ((SECONDS - session_since >= session_seconds)) || return 0
+        { kill -KILL "$session" && wait "$session"; } 2> /dev/null
+    fi
+    [[ -p $run/answers ]] || mkfifo "$run/queries" "$run/answers"
+    PGAPPNAME=pryvd here exec psql -XAtq -v ON_ERROR_STOP=1 0<> "$run/queries" 1<> "$run/answers" 2> /dev/null &
+    session=$! session_since=$SECONDS
+}
+
 watch() {
-    local point last='' since=$SECONDS
+    local point last='' since=$SECONDS session='' session_since=0
     if [[ $role != follower && -e $PGDATA/standby.signal ]]; then
         until is_accepting "$1"; do sleep 0.1; done
         promote
     fi
     set +e
     while sleep 5; do
+        renew_session
         if { [[ $(< "$run/hba_file") -nt $run/pg_hba.conf ]] && write_access; } || write_limit; then
             pg_ctl -s reload
         fi
@@ -590,11 +642,6 @@ action=$1
 shift
 [[ ${1:-} != postgres ]] || shift
 options=("$@")
-as_owner=()
-if ((EUID == 0)); then
-    as_owner=("$(command -v gosu || command -v su-exec)" postgres)
-    [[ $action == start || $action == backup ]] || exec "${as_owner[@]}" bash "$0" "$action" "$@"
-fi
 [[ $action == start || $action == backup ]] || umask 077
 
 case $action in
