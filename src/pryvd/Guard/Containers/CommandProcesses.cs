@@ -39,6 +39,15 @@ internal sealed class CommandProcesses
         return roots.Count > 0;
     }
 
+    /// <summary>Kills all descendants of a process and waits until that is done, which can take seconds.</summary>
+    /// <returns>Whether the process had children.</returns>
+    public static bool KillChildren(int pid)
+    {
+        var children = ChildrenOf(pid);
+        Start(children, PosixSignals.Kill)?.Join();
+        return children.Count > 0;
+    }
+
     /// <summary>Sends a signal to the processes, without waiting.</summary>
     /// <param name="isOurs">Returns whether an environment entry (NAME=VALUE) identifies a process of the command.</param>
     public static void Signal(Func<string, bool> isOurs, int signal)

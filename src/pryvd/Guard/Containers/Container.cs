@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Guard.Containers.Shells;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
@@ -17,6 +18,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     private const int RetryDelayMs = 100;
 
     private ContainerVolumes? _volumes;
+    private ShellPool? _shells;
 
     // The container id, set once the container is created or found. The name is not unique, because later containers reuse it.
     private string? _id;
@@ -27,6 +29,8 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
     /// <summary>The latest state that <see cref="Read"/> has found.</summary>
     public ContainerState? LastState { get; private set; }
+
+    public ShellPool Shells => LazyInitializer.EnsureInitialized(ref _shells, () => new ShellPool(this));
 
     private ContainerVolumes Volumes => _volumes ??= new ContainerVolumes(engine, name);
 

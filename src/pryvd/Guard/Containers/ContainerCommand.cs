@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Pryv.Internal.V1;
+using Pryvd.Guard.Containers.Shells;
 using Pryvd.Guard.Native;
 using Pryvd.Model;
 
@@ -10,8 +10,9 @@ namespace Pryvd.Guard.Containers;
 
 /// <summary>
 /// A short command in a container. The container engine runs the command like 'docker exec', with the container's user, groups,
-/// working directory, limits and confinement. The command occupies a thread while it runs. Processes that it leaves behind keep
-/// running, unless the command was killed.
+/// working directory, limits and confinement. If the request allows it, a shell that the engine has started in this way runs the
+/// command instead. The command occupies a thread while it runs. Processes that it leaves behind keep running, unless the command
+/// was killed.
 /// </summary>
 /// <param name="container">A running container.</param>
 /// <param name="request">The command. Its environment is added to that of the container.</param>
@@ -22,8 +23,16 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     private const int MaxBackoffMs = 1_000;
     private const int StackBytes = 256 << 10;
     private const int ChunkBytes = 32 << 10;
-    private readonly long _endBootMs = BootClock.NowMs() + Math.Max(0, request.TimeoutMs);
+
+    /// <summary>
+    /// Up to this much of the time that the engine needs to start a command does not count towards the command's timeout. The
+    /// daemon waits 10 s longer than the timeout, and killing the command needs a part of that.
+    /// </summary>
+    private const int MaxStartDelayMs = 4_000;
+
+    private readonly long _requestedBootMs = BootClock.NowMs();
     private readonly AbortableConnection _connection = new();
+    private long _startDelayMs;
     private string _pendingExecId = "";
 
     public string ContainerName => container.Name;
@@ -38,7 +47,10 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     /// </summary>
     public bool IsInDoubt => _pendingExecId.Length > 0;
 
-    private int RemainingMs => (int)Math.Clamp(_endBootMs - BootClock.NowMs(), 0, int.MaxValue);
+    private bool MayUseShell => request is { PrefersShell: true, User: "", Input: "", Terminal: null };
+
+    private int RemainingMs =>
+        (int)Math.Clamp(_requestedBootMs + _startDelayMs + request.TimeoutMs - BootClock.NowMs(), 0, int.MaxValue);
 
     /// <returns>The exit code, or null if the command was killed because it timed out or was cancelled.</returns>
     /// <exception cref="EngineUnresponsiveException">The engine did not run the command in time, or did not report its exit
@@ -48,27 +60,13 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     {
         try
         {
-            var id = Json("POST", $"{container.Path}/exec", ExecBody()).GetProperty("Id").GetString()!;
-            _pendingExecId = id;
-            using var answer = Send(
-                "POST",
-                $"/exec/{id}/start",
-                Bytes(new JsonObject { ["Detach"] = false, ["Tty"] = HasTerminal })
-            );
-            answer.EnsureSuccess();
-            if (HasTerminal)
-            {
-                Resize(request.Terminal);
-            }
-
-            Copy(answer);
-            return ExitCodeOf(id);
+            return MayUseShell && RunInShell() is { } result ? result.ExitCode : RunInEngine();
         }
         catch (EngineUnresponsiveException)
         {
             // No result arrived in time. If the command has processes, the command timed out. If not, the container engine was
             // too slow to start it.
-            if ((_connection.IsAborted || RemainingMs == 0) && Kill())
+            if (IsTimeUp() && Kill())
             {
                 _pendingExecId = "";
                 return null;
@@ -161,21 +159,67 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     /// <returns>Whether any process was killed.</returns>
     private bool Kill() => CommandProcesses.Kill(line => line == marker);
 
-    private static byte[] Bytes(JsonObject json) => System.Text.Encoding.UTF8.GetBytes(json.ToJsonString());
+    private bool IsTimeUp() => _connection.IsAborted || RemainingMs == 0;
 
-    private byte[] ExecBody() =>
-        Bytes(
-            new JsonObject
-            {
-                ["Tty"] = HasTerminal,
-                ["User"] = request.User,
-                ["AttachStdin"] = request.Input.Length > 0,
-                ["AttachStdout"] = true,
-                ["AttachStderr"] = true,
-                ["Env"] = new JsonArray([.. request.Environment.Append(marker).Select(line => (JsonNode)line)]),
-                ["Cmd"] = new JsonArray([.. request.Command.Select(word => (JsonNode)word)]),
-            }
-        );
+    private void RestartTimeout() => _startDelayMs = Math.Min(BootClock.NowMs() - _requestedBootMs, MaxStartDelayMs);
+
+    /// <summary>Returns null if the engine must run the command.</summary>
+    private ShellResult? RunInShell()
+    {
+        using var output = Open(request.Output, request.OutputInode, FileAccess.Write);
+        using var error = Open(request.Error, request.ErrorInode, FileAccess.Write);
+        if (container.Shells.Take($"{marker}.shell", IsTimeUp) is not { } shell)
+        {
+            return null;
+        }
+
+        ShellResult? result = null;
+        bool hasDied;
+        try
+        {
+            RestartTimeout();
+            result = shell.Run(new ShellCommand(request.Command, request.Environment.Append(marker), output, error, IsTimeUp));
+            hasDied = result is null && shell.IsBroken;
+        }
+        finally
+        {
+            container.Shells.Return(shell, hasResult: result is not null);
+        }
+
+        // A cancelled command is also killed from outside, and then has an exit code that means nothing.
+        return _connection.IsAborted || (hasDied && !AwaitEnd()) ? new ShellResult(null) : result;
+    }
+
+    /// <summary>Waits for a command that has outlived its shell, so that it never runs twice at the same time.</summary>
+    /// <returns>False if the time is up.</returns>
+    private bool AwaitEnd()
+    {
+        var backoffMs = MinBackoffMs;
+        while (!IsTimeUp() && ProcessTable.WithVariable(MarkedCommands.Variable, line => line == marker).Any())
+        {
+            _ = Sys.Poll([], 0, backoffMs);
+            backoffMs = Backoff.NextMs(backoffMs, MaxBackoffMs);
+        }
+
+        return !IsTimeUp();
+    }
+
+    private int RunInEngine()
+    {
+        var body = ExecRequests.Create(request, marker, hasInput: request.Input.Length > 0);
+        var id = Json("POST", $"{container.Path}/exec", body).GetProperty("Id").GetString()!;
+        _pendingExecId = id;
+        using var answer = Send("POST", $"/exec/{id}/start", ExecRequests.Start(request));
+        answer.EnsureSuccess();
+        RestartTimeout();
+        if (HasTerminal)
+        {
+            Resize(request.Terminal);
+        }
+
+        Copy(answer);
+        return ExitCodeOf(id);
+    }
 
     private JsonElement Json(string method, string target, byte[]? json = null)
     {
@@ -271,7 +315,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
                 return exec.GetProperty("ExitCode").GetInt32();
             }
 
-            if (_connection.IsAborted || RemainingMs == 0)
+            if (IsTimeUp())
             {
                 throw new EngineUnresponsiveException(
                     string.Create(

@@ -71,6 +71,7 @@ internal sealed class ContainerSupervisor(
     {
         _hasEnded = true;
         log.StopFollowing();
+        container.Shells.Close();
     }
 
     /// <summary>

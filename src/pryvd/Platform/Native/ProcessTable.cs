@@ -176,6 +176,10 @@ internal static class ProcessTable
     /// <summary>Returns the NAME=VALUE entry from the initial environment of the process, or null if there is none.</summary>
     public static string? VariableOf(int pid, string name) => VariableOf(pid, Encoding.UTF8.GetBytes(name + "="));
 
+    /// <summary>Returns the NAME=VALUE entries of the initial environment of the process, or none if it cannot be read.</summary>
+    public static string[] VariablesOf(int pid) =>
+        Encoding.UTF8.GetString(EnvironmentOf(pid)).Split('\0', StringSplitOptions.RemoveEmptyEntries);
+
     private static string? VariableOf(int pid, byte[] prefix)
     {
         var environment = EnvironmentOf(pid).AsSpan();

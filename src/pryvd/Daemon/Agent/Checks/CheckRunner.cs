@@ -27,7 +27,7 @@ internal sealed class CheckRunner(
 
     /// <summary>
     /// Maximum interval between health checks during startup, for a check that runs a command in a container. This interval is
-    /// longer than for other checks, because the container engine needs 0.1 s of CPU time to start each command.
+    /// longer than for other checks, because each command costs 0.1 s of CPU time if the container engine has to start it.
     /// </summary>
     private const int ContainerStartupIntervalMs = 1_000;
 

@@ -211,6 +211,7 @@ internal static class Probes
         {
             Driver = target.Driver,
             Inside = target.Container,
+            PrefersShell = true,
             User = target.User,
             Timeout = TimeSpan.FromMilliseconds(check.TimeoutMs),
             MaxOutput = target.CanQuoteOutput ? MaxOutput : 0,

@@ -27,6 +27,12 @@ public sealed record CommandRequest(
     /// </summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
+    /// <summary>
+    /// Whether a shell that stays in the container may run the command instead of the container engine. The command must be safe
+    /// to repeat, because the engine runs it again if that shell dies.
+    /// </summary>
+    public bool PrefersShell { get; init; }
+
     /// <summary>Path for standard input, or null for none.</summary>
     public string? Input { get; init; }
 

@@ -36,7 +36,7 @@ internal sealed class DirectContainerCommands
         );
         var command = new ContainerCommand(
             new Container(new Engine(run.Engine), run.Container),
-            GuardMessages.CommandOf(request),
+            GuardMessages.CommandOf(request with { PrefersShell = false }),
             marker
         );
         await using var cancelling = cancel.Register(command.Cancel);

@@ -171,6 +171,7 @@ internal static class GuardMessages
             Output = request.Output,
             Error = request.Error,
             Input = request.Input ?? "",
+            PrefersShell = request.PrefersShell,
             OutputInode = CallerFile.InodeOf(request.Output),
             ErrorInode = CallerFile.InodeOf(request.Error),
             InputInode = CallerFile.InodeOf(request.Input ?? ""),

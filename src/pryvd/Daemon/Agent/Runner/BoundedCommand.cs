@@ -47,6 +47,9 @@ internal sealed record BoundedCommand(
     /// <summary>The container to run the command in, or null to run it on the host.</summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
+    /// <inheritdoc cref="CommandRequest.PrefersShell"/>
+    public bool PrefersShell { get; init; }
+
     /// <summary>The Unix user to run as, or null for the daemon's own user.</summary>
     public string? User { get; init; }
 
@@ -97,6 +100,7 @@ internal sealed record BoundedCommand(
         )
         {
             Inside = Inside,
+            PrefersShell = PrefersShell,
         };
         CommandExit? end;
         try

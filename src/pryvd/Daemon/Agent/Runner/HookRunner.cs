@@ -31,6 +31,16 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     /// <summary>Number of trailing characters of a failed hook's output that are included in the error.</summary>
     private const int MaxErrorLength = 200;
 
+    /// <summary>The hooks that run all the time, and those that a failover waits for. All of them are safe to repeat.</summary>
+    private static readonly string[] ReplicaHooks =
+    [
+        HookNames.Position,
+        HookNames.Archive,
+        HookNames.Follow,
+        HookNames.Promote,
+        HookNames.Demote,
+    ];
+
     private readonly UserLocks _thawLocks = new();
 
     /// <summary>
@@ -161,6 +171,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
             Driver = driver,
             Redactor = redactor,
             Inside = assignment.Spec.Image is null ? null : (assignment.Instance, await RunOfAsync(assignment.Instance, cancel)),
+            PrefersShell = ReplicaHooks.Contains(hook),
             User = assignment.Spec.Image is null ? assignment.Spec.User : null,
             Timeout = TimeSpan.FromMilliseconds(spec.TimeoutMs),
         };

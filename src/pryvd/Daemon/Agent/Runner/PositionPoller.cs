@@ -14,7 +14,7 @@ namespace Pryvd.Agent.Runner;
 internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, ValueTask> post)
 {
     /// <summary>
-    /// The interval for synchronous replicas while no decision waits for them, because a hook in a container costs much CPU time.
+    /// The interval for synchronous replicas while no decision waits for them, so that an idle database costs little CPU time.
     /// Periods follow the cluster time, so that all replicas report positions of the same second.
     /// </summary>
     private const long SettledPeriodMs = 10_000;

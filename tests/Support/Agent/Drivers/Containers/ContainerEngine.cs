@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Net.Sockets;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
@@ -191,11 +192,32 @@ public abstract class ContainerEngine : IDisposable
         return output.Trim();
     }
 
-    private static bool HasArgument(string processFolder, string argument)
+    private static List<int> ProcessesWith(string argument) =>
+        [
+            .. Directory
+                .EnumerateDirectories("/proc")
+                .Select(folder => int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var pid) ? pid : 0)
+                .Where(pid => pid > 0 && HasArgument(pid, argument)),
+        ];
+
+    private static void Kill(int pid)
     {
         try
         {
-            return File.ReadAllText(Path.Combine(processFolder, "cmdline")).Split('\0').Contains(argument);
+            using var process = Process.GetProcessById(pid);
+            process.Kill();
+        }
+        catch (ArgumentException)
+        {
+            // The process has exited.
+        }
+    }
+
+    private static bool HasArgument(int pid, string argument)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/{pid}/cmdline").Split('\0').Contains(argument);
         }
         catch (IOException)
         {
@@ -205,16 +227,15 @@ public abstract class ContainerEngine : IDisposable
     }
 
     /// <summary>
-    /// Podman's container monitor outlives the service and runs a cleanup command some seconds after a container has exited. That
-    /// command would recreate files while the folder is being deleted.
+    /// Podman's container monitor outlives the service and runs a cleanup command after a container has exited. That command
+    /// would recreate files while the folder is being deleted. The monitor of an exec first waits five minutes, so it is killed.
     /// </summary>
     private void WaitForCleanupCommands()
     {
         var started = Stopwatch.GetTimestamp();
-        while (
-            Directory.EnumerateDirectories("/proc").Any(folder => char.IsAsciiDigit(folder[^1]) && HasArgument(folder, Images))
-        )
+        while (ProcessesWith(Images) is [_, ..] remaining)
         {
+            remaining.FindAll(pid => HasArgument(pid, "--exit-delay")).ForEach(Kill);
             Assert.True(Stopwatch.GetElapsedTime(started) < StartTimeout, "processes of the container engine do not exit");
             Thread.Sleep(50);
         }

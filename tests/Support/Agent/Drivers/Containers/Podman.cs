@@ -8,7 +8,7 @@ internal sealed class Podman : ContainerEngine
     // Uses ulimits that build machines allow for containers, and a runtime that supports their cgroups.
     private const string Configuration =
         "[containers]\ndefault_ulimits = [\"nofile=1000:1000\", \"nproc=1000:1000\"]\n[engine]\nruntime = \"runc\"\n"
-        + "cgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\nexit_command_delay = 5\n";
+        + "cgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\n";
     private const string Executable = "/usr/bin/podman";
     private static readonly string[] Runtimes = ["/usr/bin/runc", "/usr/sbin/runc"];
 
