@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Specs;

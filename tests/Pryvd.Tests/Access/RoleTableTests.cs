@@ -52,6 +52,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Components/PlanInstanceMoves   | cluster view  |
         Components/ReadParts           | view          | 'component':'$C'
         Components/RenderInstance      | deploy        | 'instance':'$C/0/web','reveal':true
+        Components/ResolveTarget       | view          | 'name':'$C'
         Components/RestartPart         | deploy        | 'part':'$C/web'
         Components/ScaleComponent      | deploy        | 'name':'$C','count':1
         Components/WatchComponents     | view          | | synced

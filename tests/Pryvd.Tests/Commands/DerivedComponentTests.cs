@@ -4,6 +4,7 @@ using Pryvd.Agent.Files;
 using Pryvd.Api;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 using Pryvd.Network;
 using Pryvd.Tests.Specs;
 using Component = Pryvd.Model.Components.Component;
@@ -177,7 +178,10 @@ public sealed class DerivedComponentTests
         Grow();
         for (var round = 0; round < 60; round++)
         {
-            var updating = Running.WithDerived(Shop).Where(item => item is { Deleting: false, Update.IsTrial: true }).ToArray();
+            var updating = Pryvd
+                .Model.Projects.Target.ComponentsOf(Running, Shop)
+                .Where(item => item is { Deleting: false, Update.IsTrial: true })
+                .ToArray();
             switch (random.Next(4))
             {
                 case 0:

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 using Pryvd.Network;
 using Pryvd.Specs;
@@ -52,7 +53,7 @@ public sealed class DatabaseUserTests
 
         Assert.Equal(connects, plan.Services.Values.SelectMany(targets => targets.Active).Any(IsPrimary));
 
-        bool IsPrimary(Target target) =>
+        bool IsPrimary(Pryvd.Network.Target target) =>
             target.Address == _cluster.State.AddressOf(AddressKeys.Container(_cluster.Primary, "db"));
     }
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using Pryvd.Api;
 using Pryvd.Health;
 using Pryvd.Leader;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
+using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Specs;
 using Pryvd.Tests.Commands;
@@ -53,7 +53,7 @@ internal sealed class ShopCluster
 
     private long TimeMs => Make.StartMs + (long)_now.TotalMilliseconds;
 
-    public ComponentSpec Read(string yaml)
+    public ComponentSpec Read(string yaml, string space = "")
     {
         var file = new Pryv.V1.ComponentFile
         {
@@ -72,7 +72,7 @@ internal sealed class ShopCluster
             };
         }
 
-        return ComponentRequests.Specs(State, [file], previous: null)[0];
+        return SpecCompiler.Compile(State, [file], previous: null, space)[0];
     }
 
     public Wire.CommandReply Apply(Wire.CommandEnvelope command)
@@ -82,9 +82,9 @@ internal sealed class ShopCluster
         return reply;
     }
 
-    public void Deploy(string yaml)
+    public void Deploy(string yaml, string space = "")
     {
-        var reply = Apply(ComponentCommandBuilder.Put(Read(yaml)));
+        var reply = Apply(ComponentCommandBuilder.Put(Read(yaml, space)));
         Assert.True(reply.Code == "ok", reply.Message);
         Settle();
     }

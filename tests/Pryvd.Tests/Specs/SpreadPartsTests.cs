@@ -1,5 +1,6 @@
 using Pryvd.Health;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Planning;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;

@@ -59,6 +59,9 @@ internal sealed class ComponentRun
     /// <summary>Simulates the data of replicas. Null if replicas only have roles.</summary>
     public SimReplication? Replication { get; set; }
 
+    /// <summary>Simulates the replicated database of a project, or is null.</summary>
+    public SimDatabase? Database { get; set; }
+
     public ComponentChecks Checks { get; }
 
     public EventScheduler Scheduler { get; } = new();
@@ -202,6 +205,7 @@ internal sealed class ComponentRun
             Elect();
             Checks.Tick();
             Replication?.Tick();
+            Database?.Tick();
             if (Scheduler.Now % WriteEachMs == 0)
             {
                 Client?.Write(Nodes);

@@ -1,5 +1,4 @@
 using Pryv.Internal.V1;
-using Pryvd.Agent.Drivers;
 using Pryvd.Commands;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;

@@ -25,6 +25,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
                 .. LeaseMutants.All,
                 .. MoveMutants.All,
                 .. ReplicaMutants.All,
+                .. DatabaseMutants.All,
                 .. DataMutants.All,
                 .. KeyMutants.All,
             ],

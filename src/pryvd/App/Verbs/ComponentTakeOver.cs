@@ -5,7 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
-using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Verbs;
@@ -50,7 +50,7 @@ internal static class ComponentTakeOver
                 call.Value(file)![1..]
             );
             var (name, spec) = (call.Value(project) ?? input.Project, input.Spec);
-            if (SeparateParts.Join(spec).Parts.FirstOrDefault(part => part.IsReplicated) is { } replicated)
+            if (spec.WithAllParts().Parts.FirstOrDefault(part => part.IsReplicated) is { } replicated)
             {
                 throw CliException.Failed(
                     $"The service {replicated.Name} has 'replicas', which a take-over does not support.",

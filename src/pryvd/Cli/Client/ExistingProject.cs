@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Planning;
 using Pryvd.Specs.Compose;
 
@@ -100,7 +101,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
             return
             [
                 .. (await Client.Versions.Read(call, component, new ReadMode())).Versions.Select(version =>
-                    SeparateParts.Join(SpecJson.Read(version.SpecJson))
+                    SpecJson.Read(version.SpecJson).WithAllParts()
                 ),
             ];
         }

@@ -60,7 +60,11 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     public async Task<ProjectChange?> PrepareAsync(Call call)
     {
         var change = Project is { Existing.IsManagedByDaemon: true }
-            ? new ProjectChange { Component = Component, RecordJson = Project.Imported.Record.ToJson() }
+            ? new ProjectChange
+            {
+                Component = Component,
+                RecordJson = (Project.Imported.Record with { Secrets = [.. Project.Imported.Secrets.Keys] }).ToJson(),
+            }
             : null;
         if (change is not null && Project!.Imported.Secrets.Values.Sum(value => value.Length) <= MaxInlineCharacters)
         {

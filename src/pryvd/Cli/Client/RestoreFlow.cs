@@ -76,6 +76,14 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
         return obstacle.Code switch
         {
             RestoreCodes.NoInstance => new CliException(ExitCode.NotFound, obstacle.Message),
+            RestoreCodes.DifferentMoments => new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed. {obstacle.Message}",
+                obstacle.MomentMs > 0
+                    ? $"run the command again with --at {DateTimeOffset.FromUnixTimeMilliseconds(obstacle.MomentMs).UtcDateTime:s}Z, "
+                        + $"or for {obstacle.Targets[0]}"
+                    : $"run the command again for {obstacle.Targets[0]}"
+            ),
             RestoreCodes.SeveralClusters when onlyBackups => CliException.Usage(obstacle.Message, hint),
             _ => new CliException(ExitCode.NotFound, obstacle.Message, hint),
         };

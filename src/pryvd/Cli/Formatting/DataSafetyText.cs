@@ -18,6 +18,7 @@ internal static class DataSafetyText
         }
 
         var backup = safety.TestedMs > 0 ? $"tested {AgeOf(safety.TestedMs)} ago" : "untested";
+        var problem = safety.BackupMs > 0 ? "BACKUP FAILED for" : "NO BACKUP of";
         string?[] parts =
         [
             safety.Copy switch
@@ -30,6 +31,7 @@ internal static class DataSafetyText
             safety.StandbyMs > 0 ? $"standby {AgeOf(safety.StandbyMs)}" : null,
             safety.HistoryMs > 0 ? $"history {AgeOf(safety.HistoryMs)}" : null,
             safety.BackupMs > 0 ? $"backup {AgeOf(safety.BackupMs)} ({backup})" : null,
+            safety.NotBackedUp.Count > 0 && safety.Copy != "none" ? $"{problem} {Lines.Names([.. safety.NotBackedUp])}" : null,
         ];
         var summary = string.Join(", ", parts.OfType<string>());
 
@@ -51,5 +53,6 @@ internal static class DataSafetyText
                 ["history_since"] = Times.Rfc3339(safety.HistoryMs),
                 ["backup"] = Times.Rfc3339(safety.BackupMs),
                 ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
+                ["not_backed_up"] = JsonText.Array(safety.NotBackedUp, name => JsonValue.Create(name)),
             };
 }

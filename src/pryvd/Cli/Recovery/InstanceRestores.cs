@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Model;
+using SpecJson = Pryvd.Model.Components.SpecJson;
 
 namespace Pryvd.Cli.Recovery;
 
@@ -41,6 +42,14 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             .. restore.Instances.Select(ProblemOf).OfType<string>(),
             .. RestoreFindings.DescribeOutdated(restore),
         ];
+        foreach (var (project, clone) in restore.Clones)
+        {
+            if (await StartCloneAsync(project, clone) is { } problem)
+            {
+                problems.Add($"The drill could not start {project}: {Sentence.WithPeriod(problem)}");
+            }
+        }
+
         try
         {
             await WaitUntilHealthyAsync(restore);
@@ -86,6 +95,29 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             var job = await new JobFollow(call, id, isQuiet: true).Run();
             _errors[instance] = job.Message;
             report(instance, $"job {id} is {job.State}");
+        }
+    }
+
+    /// <returns>The reason of a failure, or null.</returns>
+    private async Task<string?> StartCloneAsync(string project, string clone)
+    {
+        var existing = (await Pages.All(call, new ListComponentsRequest())).Components.FirstOrDefault(item => item.Name == clone);
+        if (existing is not null && SpecJson.Read(existing.SpecJson).Cloned?.Of == project)
+        {
+            return null;
+        }
+
+        try
+        {
+            var request = new CreateCloneRequest { Component = project, Name = clone };
+            var reply = await call.Write(request, options => call.Daemon.Data.CreateCloneAsync(request, options));
+            report(project, $"job {reply.Versions[0]} starts it as the isolated clone {clone}");
+            var job = await new JobFollow(call, reply.Versions[0], isQuiet: true).Run();
+            return job.State == "done" ? null : job.Message;
+        }
+        catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
+        {
+            return failure.Status.Detail;
         }
     }
 

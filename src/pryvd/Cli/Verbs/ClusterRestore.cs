@@ -102,6 +102,7 @@ internal static class ClusterRestore
                 ["behind_database_ms"] = RestoreFindings.BehindDatabaseMs(restore, instance),
             }),
             ["not_started"] = JsonText.Map(restore.NotStarted),
+            ["clones"] = JsonText.Map(restore.Clones),
         };
 
     private static IEnumerable<string> Summary(
@@ -128,6 +129,11 @@ internal static class ClusterRestore
         foreach (var line in RestoreFindings.DescribeOlderFiles(restore))
         {
             yield return line;
+        }
+
+        foreach (var (project, clone) in restore.Clones)
+        {
+            yield return $"The drill runs {project} together with its databases as {clone}.";
         }
 
         foreach (var (component, reason) in restore.NotStarted)

@@ -37,7 +37,7 @@ internal static class ComponentAdopt
             asOf,
         }.WithAction(globals, async call =>
         {
-            var (name, folder) = (call.Value(instance), call.Value(from)!);
+            var (name, folder) = (await TargetNames.InstanceAsync(call, call.Value(instance)), call.Value(from)!);
             var at = folder.StartsWith('/') ? -1 : folder.IndexOf(':', StringComparison.Ordinal);
             var (node, path) = at < 0 ? ("", folder) : (folder[..at], folder[(at + 1)..]);
             var reply = await ComponentForgetData.Decide(

@@ -15,9 +15,11 @@ internal static class ComponentArguments
 
     public static Argument<string> Name() => new("COMPONENT") { Description = "Name of the component" };
 
-    public static Argument<string> Instance() => new("INSTANCE") { Description = "COMPONENT/NUMBER" };
+    public static Argument<string> Instance() =>
+        new("INSTANCE") { Description = "A project (shop), one of its services (shop/db) or an instance (core/1)" };
 
-    public static Argument<string> Target() => new("TARGET") { Description = "A component (core) or an instance (core/0)" };
+    public static Argument<string> Target() =>
+        new("TARGET") { Description = "A project (shop), one of its services (shop/db) or an instance (core/1)" };
 
     public static Option<bool> NoBuild() =>
         new("--no-build") { Description = "Do not build the images of a compose file; use the existing images" };

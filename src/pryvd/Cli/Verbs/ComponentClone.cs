@@ -21,7 +21,8 @@ internal static class ComponentClone
             "Start a copy of a component with its data. The copy has no routes, schedule or backups, and cannot open "
                 + "connections",
             "pryvd component clone shop shop-test",
-            "pryvd component clone shop shop-before --at '2 hours ago'"
+            "pryvd component clone shop shop-before --at '2 hours ago'",
+            "pryvd component clone shop/db db-before --at '10 minutes ago'"
         )
         {
             original,
@@ -33,10 +34,11 @@ internal static class ComponentClone
         };
         return verb.WithAction(globals, async call =>
         {
+            var component = (await TargetNames.WithoutServiceAsync(call, call.Value(original))).Split('/')[0];
             var request = new CreateCloneRequest
             {
-                Component = call.Value(original),
-                Name = NamespaceName.Qualify(NamespaceName.OfComponent(call.Value(original)), call.Value(name)),
+                Component = component,
+                Name = NamespaceName.Qualify(NamespaceName.OfComponent(component), call.Value(name)),
                 NoIsolation = call.Value(noIsolation),
             };
             var flow = new CloneFlow(call, call.Value(yes));

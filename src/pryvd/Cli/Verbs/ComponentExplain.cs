@@ -22,7 +22,8 @@ internal static class ComponentExplain
             stale,
         }.WithAction(globals, async call =>
         {
-            var request = new ExplainInstanceRequest { Instance = call.Value(instance), Mode = call.Mode(stale) };
+            var name = await TargetNames.InstanceAsync(call, call.Value(instance), call.Mode(stale));
+            var request = new ExplainInstanceRequest { Instance = name, Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(request, options));
             if (call.Output.IsJson)
             {

@@ -34,7 +34,7 @@ internal static class ComponentFailover
             detach,
         }.WithAction(globals, async call =>
         {
-            var name = call.Value(instance);
+            var name = await TargetNames.InstanceAsync(call, call.Value(instance));
             await Question.Confirm(call, call.Value(yes), await Loss(call, name));
             var request = new MoveInstanceRequest
             {

@@ -30,7 +30,7 @@ internal static class ComponentForgetData
             yes,
         }.WithAction(globals, async call =>
         {
-            var name = call.Value(instance);
+            var name = await TargetNames.InstanceAsync(call, call.Value(instance));
             var recovery = call.Terminal.CanPrompt && !call.Value(yes) ? await LostInstances.RecoveryOption(call, name) : null;
             var recoverable = recovery is null ? "" : $" Some of it can still be recovered: {recovery}.";
             await Question.Confirm(

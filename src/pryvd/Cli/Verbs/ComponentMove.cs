@@ -57,7 +57,7 @@ internal static class ComponentMove
         {
             var request = new MoveInstanceRequest
             {
-                Instance = call.Value(instance),
+                Instance = await TargetNames.InstanceAsync(call, call.Value(instance)),
                 To = call.Value(to) ?? "",
                 Limit = call.Value(limit) ?? 0,
                 MaxDowntimeMs = call.Value(maxDowntime) is { } max ? Math.Max(1, (long)max.TotalMilliseconds) : 0,

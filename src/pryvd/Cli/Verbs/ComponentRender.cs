@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 
@@ -21,7 +22,11 @@ internal static class ComponentRender
             reveal,
         }.WithAction(globals, async call =>
         {
-            var request = new RenderInstanceRequest { Instance = call.Value(instance), Reveal = call.Value(reveal) };
+            var request = new RenderInstanceRequest
+            {
+                Instance = await TargetNames.InstanceAsync(call, call.Value(instance)),
+                Reveal = call.Value(reveal),
+            };
             var reply = await call.Read(options => call.Daemon.Components.RenderInstanceAsync(request, options));
             call.Output.Print(ToJson(request.Instance, reply), Lines(request.Instance, reply));
             return reply.Problem == "" && reply.Files.All(file => file.Problem == "") ? ExitCode.Done : ExitCode.Failed;

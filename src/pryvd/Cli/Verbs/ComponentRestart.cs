@@ -3,6 +3,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -58,7 +59,7 @@ internal static class ComponentRestart
         List<Pryv.V1.Instance> copies = [];
         if (name.Split('/') is [var owner, var part])
         {
-            var derived = SpreadParts.NameOf(owner, part);
+            var derived = MemberNames.Create(owner, part);
             var component = await ComponentChange.Get(call, owner);
             copies.AddRange(component.Instances.Where(item => item.Id.StartsWith($"{derived}/", StringComparison.Ordinal)));
             if (copies.Exists(item => item.Role == InstanceRole.Primary.Word()))

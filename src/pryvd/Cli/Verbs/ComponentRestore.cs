@@ -15,7 +15,8 @@ internal static class ComponentRestore
         var verb = new Verb(
             "restore",
             "Restore the data of an earlier time from the history or a backup. The current data is kept for a day",
-            "pryvd component restore db --at '10 minutes ago'",
+            "pryvd component restore shop --at '10 minutes ago'",
+            "pryvd component restore shop/db --at '10 minutes ago'",
             "pryvd component restore core/1 --at '2026-05-01 12:00'"
         )
         {

@@ -26,7 +26,7 @@ internal static class ComponentShow
             stale,
         }.WithAction(globals, async call =>
         {
-            var name = call.Value(target);
+            var name = await TargetNames.WithoutServiceAsync(call, call.Value(target), call.Mode(stale));
             var request = new GetComponentRequest
             {
                 Name = name.Split('/')[0],

@@ -42,7 +42,7 @@ internal static class ComponentSwitchover
         {
             var request = new SwitchOverRequest
             {
-                Instance = call.Value(instance),
+                Instance = await TargetNames.InstanceAsync(call, call.Value(instance)),
                 To = call.Value(to) ?? "",
                 AcceptLoss = call.Value(accept),
                 Cause = call.Value(cause) ?? "",

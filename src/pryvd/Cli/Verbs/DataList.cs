@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Cli.Verbs;
@@ -18,7 +19,7 @@ internal static class DataList
     {
         var target = new Argument<string?>("TARGET")
         {
-            Description = "A component (core) or an instance (core/0) [default: all]",
+            Description = "A project (shop), one of its services (shop/db) or an instance (core/1) [default: all]",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var verb = new Verb(
@@ -35,6 +36,13 @@ internal static class DataList
 
     private static async Task RunAsync(Call call, string target)
     {
+        if (!InstanceId.TryParse(target, out _))
+        {
+            // A service stands for all replicas of its instance, and not only for the primary.
+            var resolved = await TargetNames.WithoutServiceAsync(call, target, new ReadMode { Stale = true });
+            target = InstanceId.TryParse(resolved, out var primary) ? $"{primary.First}" : resolved;
+        }
+
         var listing = new CopyListing(call);
         var reply = await listing.WithBackupsAsync(target.Split('/')[0]);
         var backupError = reply.BackupError.Length > 0 ? reply.BackupError : null;

@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
 namespace Pryvd.Alerts;
@@ -130,10 +131,7 @@ internal static class DataProtectionAlerts
     private static string LastTestOf(ClusterState state, string component) =>
         TestedRestores.LastJob(state, component) is { } job ? $" In job {job.Id}, {job.Message.TrimEnd('.')}." : "";
 
-    /// <summary>
-    /// Reports components whose restore has never been tested. Testing one instance is enough, because all instances of a
-    /// component are backed up in the same way.
-    /// </summary>
+    /// <summary>Reports projects with data whose restore has never been tested.</summary>
     private static IEnumerable<Notice> UntestedRestores(ClusterState state, long nowMs)
     {
         var settings = BackupSettings.From(state.Vars);
@@ -146,26 +144,29 @@ internal static class DataProtectionAlerts
         var untested = BackupJob
             .Scheduled(state)
             .Where(instance => state.Backups.GetValueOrDefault($"{instance}") > setupMs)
-            .GroupBy(instance => instance.Component)
-            .Where(instances => instances.All(instance => TestedRestores.LastMs(state, instance) <= setupMs))
-            .Select(instances => instances.First())
+            .GroupBy(instance => Project.NameOf(state.Running, instance.Component))
+            .Where(data => TestedRestores.LastMs(state, data) <= setupMs)
             .ToList();
         if (untested.Count == 0)
         {
             yield break;
         }
 
-        var names = string.Join(", ", untested.Take(MaxListedNames).Select(instance => instance.Component));
+        var names = string.Join(", ", untested.Take(MaxListedNames).Select(data => data.Key));
         var more = untested.Count > MaxListedNames ? $" and {untested.Count - MaxListedNames} more" : "";
-        var text = $"No restore of {names}{more} was ever tested.{LastTestOf(state, untested[0].Component)}";
+        var text = $"No restore of {names}{more} was ever tested.{LastTestOf(state, untested[0].Key)}";
         yield return new Notice(AlertCode.RestoreUntested, "cluster/restores", text)
         {
             Severity = nowMs - setupMs < RestoreTestGrace.TotalMilliseconds ? AlertSeverity.Info : AlertSeverity.Warning,
             SinceMs = setupMs,
-            Command = $"pryvd backup verify {untested[0]}",
-            Components = [.. untested.Select(instance => instance.Component)],
+            Command = $"pryvd backup verify {VerifyTargetOf(untested[0])}",
+            Components = [.. untested.Select(data => data.Key)],
         };
     }
+
+    /// <summary>One instance is enough, unless the project has a database with backups of its own.</summary>
+    private static string VerifyTargetOf(IGrouping<string, InstanceId> data) =>
+        data.All(instance => instance.Component == data.Key) ? $"{data.First()}" : data.Key;
 
     /// <summary>
     /// Reports instances whose standby is not on a working node. A failed standby sync is not reported here, because the node

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Alerts;
 
@@ -51,7 +52,7 @@ internal static class DegradedServiceAlerts
             .Running.Assignments.All.Where(assignment =>
                 assignment.Spec.Routes.Any(own => HostPattern.ForInstance(own.Host, assignment.Instance) + own.Path == route)
             )
-            .Select(assignment => state.Running.OwnerOrSelf(assignment.Instance.Component))
+            .Select(assignment => Project.NameOf(state.Running, assignment.Instance.Component))
             .Distinct()
             .ToList()
         let hint = components.Count > 0 ? $" 'pryvd logs {components[0]}' may show why." : ""

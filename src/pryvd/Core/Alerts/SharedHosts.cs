@@ -1,6 +1,7 @@
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Alerts;
 
@@ -21,7 +22,7 @@ internal static class SharedHosts
 
     private static IEnumerable<(List<string> Components, string Text)> Find(ComponentTables running) =>
         from component in running.Components.Values
-        where component is { Deleting: false, Spec.Owner: "" }
+        where component is { Deleting: false, Spec.Kind: MemberKind.Main }
         from route in component.Spec.Routes
         group component.Name by (NamespaceName.OfComponent(component.Name), Host: route.Host + route.Path) into names
         where names.Count() > 1

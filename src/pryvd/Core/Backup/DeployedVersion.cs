@@ -1,3 +1,4 @@
+using Pryvd.Model.Projects;
 using System.Globalization;
 using Pryvd.Model.Components;
 
@@ -13,7 +14,7 @@ public sealed record DeployedVersion(long Number, long SinceMs)
 
     /// <summary>A database holds the data of its whole project, so the result is the project's version, not its own.</summary>
     public static DeployedVersion? Find(ComponentTables running, string component) =>
-        running.Components.GetValueOrDefault(running.OwnerOrSelf(component)) is { } project
+        running.Components.GetValueOrDefault(Project.NameOf(running, component)) is { } project
             ? new DeployedVersion(project.Version, running.Versions.Find(project.Name, project.Version)?.TimeMs ?? 0)
             : null;
 

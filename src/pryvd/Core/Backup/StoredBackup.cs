@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 
 namespace Pryvd.Backup;
@@ -82,6 +84,7 @@ public sealed record StoredBackup(
     private const string NodeTag = "node:";
     private const string GenerationTag = "generation:";
     private const string SizeTag = "size:";
+    private const string ProjectTag = "project:";
 
     /// <summary>
     /// Whether this is a backup of the given subject, or of an instance of the given component. Empty matches all.
@@ -89,9 +92,34 @@ public sealed record StoredBackup(
     public bool IsOf(string name) =>
         name.Length == 0 || Subject == name || Subject.StartsWith($"{name}/", StringComparison.Ordinal);
 
-    /// <summary>Like <see cref="IsOf"/>, but 'shop' also selects its replicated database, such as shop.db/0.</summary>
-    public bool IsSelectedBy(string name) =>
-        IsOf(name) || (Series.Length > 0 && string.Join('.', Subject.Split('/')[0].Split('.').SkipLast(1)) == name);
+    /// <summary>The project of a backed-up instance. Empty for other backups, and if it is not known.</summary>
+    public string Project { get; init; } = "";
+
+    /// <summary>Like <see cref="IsOf"/>, but 'shop' and 'shop/db' also select the backups of the project's database.</summary>
+    public bool IsSelectedBy(string name)
+    {
+        if (IsOf(name))
+        {
+            return true;
+        }
+
+        // Backups before 0.7 do not name their project, but only a generated component archives a log.
+        var project = Project.Length == 0 && Series.Length > 0 ? MemberNames.ProjectOf(Component) : Project;
+        return name.Split('/') is [var named, var service]
+            ? named == project && MemberNames.Create(project, service) == Component
+            : name == project;
+    }
+
+    /// <summary>Returns the backup with the project that its component belongs to now, unless the backup names one.</summary>
+    public StoredBackup WithProject(ComponentTables running) =>
+        Project.Length == 0 && InstanceId.TryParse(Subject, out _) && Model.Projects.Project.Find(running, Component) is { } found
+            ? this with
+            {
+                Project = found.Name,
+            }
+            : this;
+
+    private string Component => Subject.Split('/')[0];
 
     public string ShortId => Id[..Math.Min(8, Id.Length)];
 
@@ -111,6 +139,8 @@ public sealed record StoredBackup(
     /// <summary>Returns the tags that restic stores with a backup.</summary>
     public static IReadOnlyList<string> TagsOf(string cluster, string node, long generation) =>
         [ClusterTag + cluster, NodeTag + node, string.Create(CultureInfo.InvariantCulture, $"{GenerationTag}{generation}")];
+
+    public static string ProjectTagOf(string project) => ProjectTag + project;
 
     public static string SizeTagOf(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{SizeTag}{bytes}");
 
@@ -191,6 +221,7 @@ public sealed record StoredBackup(
             {
                 IsAfterDeploy = tags.Contains(AfterDeployTag),
                 Version = DeployedVersion.Parse(Tag(tags, DeployedVersion.TagPrefix))?.Number ?? 0,
+                Project = Tag(tags, ProjectTag) ?? "",
                 Series = Tag(tags, ArchivedLog.SeriesTag) ?? "",
                 Started = Number(tags, ArchivedLog.StartTag) is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : default,
                 IsIncomplete = item.GetProperty("hostname").GetString()!.StartsWith(IncompletePrefix, StringComparison.Ordinal),

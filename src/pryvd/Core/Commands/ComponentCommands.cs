@@ -2,6 +2,7 @@ using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Rows;
 using Component = Pryvd.Model.Components.Component;
 
@@ -227,7 +228,7 @@ internal static class ComponentCommands
     /// two kinds use different paths in the instance's data folder, so the existing data would no longer be found.
     /// </summary>
     private static bool WouldOrphanData(StateTransaction transaction, ComponentSpec old, ComponentSpec spec) =>
-        (SeparateParts.Join(old).Parts.Count > 0) != (SeparateParts.Join(spec).Parts.Count > 0)
+        (old.WithAllParts().Parts.Count > 0) != (spec.WithAllParts().Parts.Count > 0)
         && old.KeepsData
         && transaction.State.Running.Assignments.ForComponent(old.Name).Any(assignment => assignment.HomeMade);
 

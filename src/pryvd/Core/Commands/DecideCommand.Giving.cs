@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Projects;
 using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Commands;
@@ -96,11 +97,11 @@ internal static partial class DecideCommand
         // data. A restore job updates the pending rollback itself.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
         var next = old with { History = history, Rollback = rollback };
-        if (old.Spec.IsSeparatePart && old.Role == InstanceRole.Follower)
+        if (old.Spec.Kind == MemberKind.Database && old.Role == InstanceRole.Follower)
         {
             next = next with { InSync = false };
         }
-        else if (old.Spec.IsSeparatePart)
+        else if (old.Spec.Kind == MemberKind.Database)
         {
             MarkOutOfSync(transaction, CommitQuorum.FollowersOf(transaction.State.Running, old));
             next = next with { Quorum = new CommitQuorum(0, 0, transaction.Index.Value), SyncMs = transaction.TimeMs };

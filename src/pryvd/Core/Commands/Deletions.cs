@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Rows;
 using Component = Pryvd.Model.Components.Component;
 

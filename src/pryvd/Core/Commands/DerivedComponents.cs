@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Commands;
@@ -59,7 +60,7 @@ internal static class DerivedComponents
 
     public static string BelongsToOwner(ComponentSpec derived) =>
         $"{derived.Name} runs copies of a part of {derived.Owner} and is managed through that component; run the "
-        + $"command for {derived.Owner}, or change '{(derived.IsSeparatePart ? "replicas" : "nodes")}' in its file";
+        + $"command for {derived.Owner}, or change '{(derived.Kind == MemberKind.Database ? "replicas" : "nodes")}' in its file";
 
     /// <summary>
     /// Creates, updates and deletes the generated components that run extra copies of the owner's services on other nodes. Does
@@ -76,7 +77,7 @@ internal static class DerivedComponents
         var wanted = SpreadParts.Derive(owner.Spec).Where(spec => !IsTaken(transaction.State.Running, spec)).ToList();
 
         // A separate part does not wait for the test, because the owner's new version needs it to become healthy.
-        foreach (var spec in wanted.Where(spec => spec.IsSeparatePart || !owner.Update.IsTrial))
+        foreach (var spec in wanted.Where(spec => spec.Kind == MemberKind.Database || !owner.Update.IsTrial))
         {
             var old = transaction.State.Running.Components.GetValueOrDefault(spec.Name);
             var json = SpecJson.Write(spec);
@@ -111,7 +112,7 @@ internal static class DerivedComponents
             ComponentCommands.Delete(
                 transaction,
                 derived,
-                derived.Spec.IsSeparatePart ? DataRetention.Stays : DataRetention.Purged
+                derived.Spec.Kind == MemberKind.Database ? DataRetention.Stays : DataRetention.Purged
             );
         }
     }

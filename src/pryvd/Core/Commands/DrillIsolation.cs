@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Receivers;
 using Pryvd.Model.Rows;
 
@@ -29,7 +30,7 @@ internal static class DrillIsolation
 
         transaction.UseSettingsFromVars();
         var isolated = transaction
-            .State.Running.Components.Values.Where(item => item is { Deleting: false, Spec.Owner: "" })
+            .State.Running.Components.Values.Where(item => item is { Deleting: false, Spec.Kind: MemberKind.Main })
             .Where(item => FindObstacle(item.Spec) is null)
             .ToList();
         isolated.ForEach(component => Isolate(transaction, component));
@@ -39,7 +40,7 @@ internal static class DrillIsolation
     /// <summary>Returns why a restore drill cannot run the component as an isolated clone, or null if it can.</summary>
     public static string? FindObstacle(ComponentSpec spec)
     {
-        if (spec.Separate.Count > 0 || spec.IsSeparatePart)
+        if (spec.Separate.Count > 0 || spec.Kind == MemberKind.Database)
         {
             return "its database is reached over the private network";
         }

@@ -77,6 +77,10 @@ internal static class JobCommand
         foreach (var subject in command.Saved.Take(Limits.JobSubjects).Where(Names.IsKey))
         {
             transaction.PutBackup(subject);
+            if (command.SavedDataMs > 0)
+            {
+                transaction.PutBackup(BackupSettings.DataKeyOf(subject), command.SavedDataMs);
+            }
         }
 
         return Reply.Ok([Put(transaction, before, command.Job)]);

@@ -41,6 +41,7 @@ public static class JobRecords
             Changed = job.Changed.Value,
             Job = record,
             Saved = { change.Saved },
+            SavedDataMs = change.SavedDataMs,
             CloneWrite = change.CloneChange is { } clone ? ToProto(clone) : null,
             Nodes = { change.Nodes.Select(requested => new OperateNode { Node = requested.Node, Action = requested.Action }) },
             Decisions = { change.Instances.Select(ToProto) },

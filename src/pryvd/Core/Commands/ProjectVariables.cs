@@ -1,13 +1,14 @@
 using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Specs.Compose;
 
 namespace Pryvd.Commands;
 
 /// <summary>The variables that applying a compose project creates: its secrets, and the record of its data folders.</summary>
 public static class ProjectVariables
 {
-    public const string RecordKey = "compose.project";
+    public const string RecordKey = ProjectRecord.Key;
 
     /// <summary>Changes the variables that are committed with a component. Returns the rejection, or null.</summary>
     internal static CommandReply? Apply(StateTransaction transaction, PutComponent command)

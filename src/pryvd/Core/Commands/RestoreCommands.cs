@@ -4,6 +4,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Rows;
 using ChosenBackups = System.Collections.Immutable.ImmutableSortedDictionary<
     Pryvd.Model.Components.InstanceId,
@@ -62,7 +63,7 @@ internal static class RestoreCommands
 
         var incomplete = state
             .Running.Assignments.All.Where(assignment => Restoration.AwaitsData(state, assignment))
-            .Select(assignment => state.Running.OwnerOrSelf(assignment.Instance.Component))
+            .Select(assignment => Project.NameOf(state.Running, assignment.Instance.Component))
             .ToHashSet(StringComparer.Ordinal);
         foreach (var name in restoration.Waiting.Where(name => !incomplete.Contains(name)))
         {
@@ -176,7 +177,7 @@ internal static class RestoreCommands
     {
         var waiting = transaction.State.Cluster!.Restoration?.Waiting ?? [];
         var running = transaction
-            .State.Running.Components.Values.Where(item => item is { Deleting: false, Spec.Owner: "" })
+            .State.Running.Components.Values.Where(item => item is { Deleting: false, Spec.Kind: MemberKind.Main })
             .Where(item => !item.Stopped || waiting.Contains(item.Name))
             .Select(item => item.Name)
             .ToList();
@@ -234,7 +235,7 @@ internal static class RestoreCommands
             .ToImmutableSortedDictionary(instance => instance, instance => known[$"{instance}"].First());
         var outdated = versions
             .Where(item => item.Value > Backup.DeployedVersion.Find(running, item.Key.Component)?.Number)
-            .Select(item => running.OwnerOrSelf(item.Key.Component));
+            .Select(item => Project.NameOf(running, item.Key.Component));
         List<string> withheld = [.. restoration.Waiting.Intersect(outdated)];
         return restoration with { Versions = versions, Outdated = withheld, Waiting = [.. restoration.Waiting.Except(withheld)] };
     }

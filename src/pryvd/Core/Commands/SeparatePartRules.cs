@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Commands;
 
@@ -12,7 +13,7 @@ internal static class SeparatePartRules
     /// <param name="spec">The new spec in its stored form.</param>
     public static string? FindObstacle(ClusterState state, ComponentSpec spec)
     {
-        var whole = SeparateParts.Join(spec);
+        var whole = spec.WithAllParts();
         var stored = SeparateParts.StoredOf(state.Running, spec.Name).ToList();
         return stored
             .Select(item => FindLostData(state.Running, whole, item))

@@ -1,5 +1,6 @@
 using Pryv.Consensus;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Rows;
 using Pryvd.Model.Users;
 

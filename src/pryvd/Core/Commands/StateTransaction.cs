@@ -121,9 +121,9 @@ internal sealed partial class StateTransaction
     /// Stores the current time as the last backup time of an instance, of the cluster state, or of the backup schedule. If the
     /// table is full, its oldest entry is dropped; that entry normally belongs to a removed instance.
     /// </summary>
-    public void PutBackup(string subject)
+    public void PutBackup(string subject, long? timeMs = null)
     {
-        Put(Tables.Backups, KeyValuePair.Create(subject, TimeMs));
+        Put(Tables.Backups, KeyValuePair.Create(subject, timeMs ?? TimeMs));
         if (State.Backups.Count > Limits.Backups)
         {
             Remove(Tables.Backups, State.Backups.MinBy(item => item.Value));

@@ -84,6 +84,9 @@ public sealed partial record BackupSettings
     /// <summary>Bandwidth limit for uploads and downloads in bytes per second, or 0 for no limit.</summary>
     public required long Rate { get; init; }
 
+    /// <summary>The key in <see cref="ClusterState.Backups"/> for the time of the data in a subject's last backup.</summary>
+    public static string DataKeyOf(string subject) => $"data-of/{subject}";
+
     public static BackupSettings From(VarTable vars) =>
         new()
         {

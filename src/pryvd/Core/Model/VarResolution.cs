@@ -1,5 +1,6 @@
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model;
 
@@ -39,15 +40,9 @@ public static class VarResolution
     /// </summary>
     public static ExtraVar? Find(ClusterState state, string node, string group, string component, string key)
     {
-        component = Components.SpreadParts.OwnerOrSelf(state.Running, component);
+        component = Project.NameOf(state.Running, component);
         return state.Vars.Find(new VarName(VarScope.ForComponent(component), key))
-            ?? Find(
-                state.Vars,
-                node,
-                group,
-                Components.SpreadParts.OwnerOrSelf(state.Running, Clones.OriginalOf(state, component)),
-                key
-            );
+            ?? Find(state.Vars, node, group, Project.NameOf(state.Running, Clones.OriginalOf(state, component)), key);
     }
 
     /// <summary>Returns the effective variable for a key, or null if it is not set in any scope.</summary>

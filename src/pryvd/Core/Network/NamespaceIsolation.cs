@@ -3,6 +3,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Network;
 
@@ -63,7 +64,7 @@ internal sealed class NamespaceIsolation
 
         foreach (var component in _state.Running.Components.Values)
         {
-            var spec = SeparateParts.Join(component.Spec);
+            var spec = component.Spec.WithAllParts();
             foreach (var process in spec.ProcessSpecs)
             {
                 AddServer(spec, process);

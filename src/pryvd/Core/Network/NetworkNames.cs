@@ -3,6 +3,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Network;
 
@@ -75,7 +76,7 @@ public static class NetworkNames
             where other.Name != component && NamespaceName.OfComponent(other.Name) == NamespaceName.OfComponent(component)
             from target in other.Spec.ProcessSpecs
             where networks.Overlaps(NetworksOf(other.Spec, target))
-            orderby other.Name == own.Owner descending, other.Created
+            orderby other.Name == own.ProjectName descending, other.Created
             let key = other.Spec.Parts.Count > 0 ? AddressKeys.Part(other.Name, target.Name) : AddressKeys.Component(other.Name)
             from name in ShortNamesOf(target)
             where !taken.Contains(name)
@@ -87,13 +88,13 @@ public static class NetworkNames
     /// network.
     /// </summary>
     private static IEnumerable<string> NetworksOf(ComponentSpec spec, ComponentSpec process) =>
-        process.Networks.Append($"{NamespaceName.Local(spec.Owner.Length > 0 ? spec.Owner : spec.Name)}_default");
+        process.Networks.Append($"{NamespaceName.Local(spec.ProjectName)}_default");
 
     private static IEnumerable<NetworkName?> SharedNames(ClusterState state, ComponentSpec spec, string client)
     {
         foreach (var process in spec.ProcessSpecs.Where(process => NamespaceIsolation.Allows(spec, process, client)))
         {
-            var project = spec.Owner.Length > 0 ? spec.Owner : spec.Name;
+            var project = spec.ProjectName;
             var domain = $"{NamespaceName.Local(project)}.{NamespaceName.OfComponent(project)}{Suffix}";
             yield return Create(state, domain, AddressKeys.Component(project), spec);
             yield return Create(state, $"{process.Name}.{domain}", AddressKeys.Part(spec.Name, process.Name), spec);
@@ -110,9 +111,9 @@ public static class NetworkNames
         }
 
         // A database keeps its name in the project when it gets replicas, which move it into a generated component.
-        if (spec is { IsSeparatePart: true, Parts: [var database] })
+        if (spec is { Kind: MemberKind.Database, Parts: [var database] })
         {
-            var text = $"{database.Name}.{NamespaceName.Local(spec.Owner)}{Suffix}";
+            var text = $"{database.Name}.{NamespaceName.Local(spec.ProjectName)}{Suffix}";
             var name = Create(state, text, AddressKeys.Part(spec.Name, database.Name), spec);
             yield return name is null ? null : name with { Part = database };
         }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Network;
 
@@ -102,7 +103,7 @@ public sealed class NetworkPlanner
         var primaries = Declare(AddressKeys.Component(spec.Name), ports, Readiness.Unconfirmed);
         var followers = Declare(AddressKeys.Followers(spec.Name), ports, Readiness.Unconfirmed);
         var parts = spec.Parts.Select(part => DeclarePart(spec, part)).ToList();
-        if (_state.Running.Components.GetValueOrDefault(spec.Owner)?.Spec is { } owner)
+        if (spec.Kind != MemberKind.Main && _state.Running.Components.GetValueOrDefault(spec.ProjectName)?.Spec is { } owner)
         {
             // The copies of a part on further nodes also answer under the names of their project.
             var shared = ServicePorts.For(owner).Where(item => spec.Ports.Any(port => port.Name == item.Item1.Name));
@@ -284,7 +285,8 @@ public sealed class NetworkPlanner
         }
 
         // A restored database accepts connections before its hook has deleted the erased users.
-        var mayHaveErasedUsers = assignment.Spec.IsSeparatePart && assignment.Spec.Hooks.ContainsKey(HookNames.Delete);
+        var mayHaveErasedUsers =
+            assignment.Spec.Kind == MemberKind.Database && assignment.Spec.Hooks.ContainsKey(HookNames.Delete);
         return assignment.Wanted && !mayHaveErasedUsers ? Readiness.Unhealthy : Readiness.Leaving;
     }
 

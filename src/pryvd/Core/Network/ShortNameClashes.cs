@@ -1,5 +1,5 @@
 using Pryvd.Model;
-using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Network;
 
@@ -16,7 +16,7 @@ internal static class ShortNameClashes
 
         var clashes =
             from client in after.Running.Components.Values
-            where client.Spec.Owner.Length == 0
+            where client.Spec.Kind == MemberKind.Main
             from process in client.Spec.ProcessSpecs.Where(process => process.Image is not null)
             let previous = ProjectsByName(before, client.Name, process.Name)
             from name in ProjectsByName(after, client.Name, process.Name)
@@ -32,7 +32,7 @@ internal static class ShortNameClashes
     private static ILookup<string, string> ProjectsByName(ClusterState state, string component, string part) =>
         NetworkNames
             .AliasCandidates(state, component, part)
-            .ToLookup(item => item.Name, item => state.Running.OwnerOrSelf(item.Spec.Name), StringComparer.Ordinal);
+            .ToLookup(item => item.Name, item => item.Spec.ProjectName, StringComparer.Ordinal);
 
     private static string? Describe(List<string> before, List<string> after)
     {

@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -25,7 +26,7 @@ internal static class FirstReplica
 
         var owner = OwnerOf(item);
         var isReady = input.Running.Assignments.Find(owner) is { } assignment
-            ? SeparateParts.Has(assignment.Spec, item.Component.Spec.Parts[0].Name)
+            ? assignment.Spec.HasDatabase(item.Component.Spec.Parts[0].Name)
             : !input.Running.Components[owner.Component].Spec.Has(owner);
         return isReady && NodeOfOwner(input, item) is not { IsRemoved: true }
             ? null
@@ -40,5 +41,5 @@ internal static class FirstReplica
         return node is { } id ? input.State.Nodes.Find(id) : null;
     }
 
-    private static InstanceId OwnerOf(ClassifiedInstance item) => new(item.Component.Spec.Owner, 0);
+    private static InstanceId OwnerOf(ClassifiedInstance item) => new(item.Component.Spec.ProjectName, 0);
 }

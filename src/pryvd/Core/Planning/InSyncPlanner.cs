@@ -2,6 +2,7 @@ using Pryv.Consensus;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -32,7 +33,7 @@ internal static class InSyncPlanner
         foreach (
             var copies in builder
                 .Instances.Where(item =>
-                    item.Assignment is { Role: not InstanceRole.Alone, Spec.IsSeparatePart: false } assignment
+                    item.Assignment is { Role: not InstanceRole.Alone, Spec.Kind: not MemberKind.Database } assignment
                     && assignment.Spec.Hooks.ContainsKey(HookNames.Position)
                 )
                 .GroupBy(item => item.Instance.First)

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -41,7 +42,9 @@ internal sealed class NodeSearch
 
         // This component may have been generated to run extra copies of another component's service. Count that other component's
         // instances too, because they run the same service.
-        foreach (var assignment in input.Running.Assignments.ForComponent(component.Spec.Owner))
+        var main =
+            component.Spec.Kind == MemberKind.Main ? [] : input.Running.Assignments.ForComponent(component.Spec.ProjectName);
+        foreach (var assignment in main)
         {
             if (pool.Find(assignment.Node) is { } slot)
             {

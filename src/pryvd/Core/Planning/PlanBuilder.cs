@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryv.Consensus;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -204,7 +205,7 @@ internal sealed class PlanBuilder
     /// </summary>
     private bool AwaitsOwner(ClassifiedInstance item)
     {
-        if (item is not { Assignment: null, Component.Spec: { IsSeparatePart: false, Owner: { Length: > 0 } owner } })
+        if (item is not { Assignment: null, Component.Spec: { Kind: MemberKind.Spread, ProjectName: var owner } })
         {
             return false;
         }
@@ -227,7 +228,8 @@ internal sealed class PlanBuilder
             return false;
         }
 
-        var isUnstarted = item.Component.Spec.IsSeparatePart && !Input.Running.Assignments.CopiesOf(item.Instance).Any();
+        var isUnstarted =
+            item.Component.Spec.Kind == MemberKind.Database && !Input.Running.Assignments.CopiesOf(item.Instance).Any();
         if (isUnstarted && FirstReplica.FindWait(Input, item) is { } wait)
         {
             Wait(item, $"{item.Reason}; {wait}");

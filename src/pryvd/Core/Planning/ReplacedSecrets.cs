@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -12,12 +13,26 @@ public static partial class ReplacedSecrets
     public static string HashOf(string value) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(value)));
 
     /// <summary>Returns the keys that no spec uses although a spec uses another value of the same secret.</summary>
+    /// <param name="keys">The secrets that were stored from the project's files. An operator's own secrets are never replaced.</param>
     public static IReadOnlyList<string> FindUnused(IEnumerable<string> keys, IEnumerable<ComponentSpec> specs)
     {
-        var used = specs.SelectMany(UnsetVariables.KeysOf).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
+        var used = KeysOf(specs);
         var names = used.Select(WithoutSuffix).ToHashSet(StringComparer.Ordinal);
         return [.. keys.Where(key => !used.Contains(key) && names.Contains(WithoutSuffix(key)))];
     }
+
+    /// <summary>
+    /// Releases before 0.7 did not record which secrets they stored. Returns the keys under which earlier versions of the project
+    /// used the secrets that its files have now.
+    /// </summary>
+    public static IEnumerable<string> FindEarlier(IEnumerable<string> keys, IEnumerable<ComponentSpec> history) =>
+        KeysOf(history).Where(key => keys.Any(other => WithoutSuffix(other) == WithoutSuffix(key)));
+
+    private static HashSet<string> KeysOf(IEnumerable<ComponentSpec> specs) =>
+        specs
+            .SelectMany(spec => UnsetVariables.KeysOf(spec.WithAllParts()))
+            .SelectMany(item => item.Names)
+            .ToHashSet(StringComparer.Ordinal);
 
     private static string WithoutSuffix(string key) => Suffix().Replace(key, "");
 

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -10,7 +11,7 @@ internal static class RequestWatch
         component
             is {
                 Update.Stage: UpdateStage.Canary or UpdateStage.Rolling,
-                Spec: { Update: { WatchesRequests: true, Rollback: true }, Routes.Count: > 0, Owner: "" },
+                Spec: { Update: { WatchesRequests: true, Rollback: true }, Routes.Count: > 0, Kind: MemberKind.Main },
             }
         && component.RunVersion == component.Version
         && running.Versions.LastThatRan(component) is not null

@@ -41,6 +41,7 @@ internal static class AccessRules
 
             ["Cluster/NewRequestId"] = View,
             ["Components/GetComponent"] = View.On<GetComponentRequest>((may, r) => may.Read(r.Name)),
+            ["Components/ResolveTarget"] = View.On<ResolveTargetRequest>((may, r) => may.Read(r.Name)),
             ["Components/GetReplicas"] = View.On<GetComponentRequest>((may, r) => may.Read(r.Name)),
             ["Components/GetComponentHistory"] = View.On<GetComponentHistoryRequest>((may, r) => may.Read(r.Name)),
             ["Components/GetRestarts"] = View.Trim<GetRestartsReply>(ReplyFilters.Restarts),

@@ -4,6 +4,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 
@@ -15,14 +16,14 @@ internal static class CloneRequests
     public static CloneRequest Parse(ClusterState state, CreateCloneRequest request)
     {
         var space = NamespaceName.OfComponent(request.Component);
-        var files = request.Files.Count == 0 ? [] : ComponentRequests.Specs(state, request.Files, previous: null, space);
+        var files = request.Files.Count == 0 ? [] : SpecCompiler.Compile(state, request.Files, previous: null, space);
         var parsed = CloneRequest.Parse(state, request, files);
-        if (NamespaceName.OfComponent(ComponentRequests.Name(parsed.Name)) != space)
+        if (NamespaceName.OfComponent(RequestNames.Component(parsed.Name)) != space)
         {
             throw Errors.Invalid($"A clone stays in the namespace of its original, but {parsed.Name} is not in {space}.");
         }
 
-        var addedMb = NamespaceMemory.MbOf(state, SeparateParts.Join(parsed.Next ?? parsed.Current));
+        var addedMb = NamespaceMemory.MbOf(state, (parsed.Next ?? parsed.Current).WithAllParts());
         var exists = state.Running.Components.ContainsKey(parsed.Name);
         return !exists && NamespaceMemory.FindExcess(state, space, addedMb) is { } excess
             ? throw Errors.Conflict(excess)

@@ -20,7 +20,9 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         await _listings.Writer.WriteAsync(true, context.CancellationToken);
         try
         {
-            return await (await OpenAsync(context)).ListAsync(context.CancellationToken);
+            var stored = await (await OpenAsync(context)).ListAsync(context.CancellationToken);
+            var running = host.RequireStore().Read().State.Running;
+            return [.. stored.Select(backup => backup.WithProject(running))];
         }
         catch (ResticException failure)
         {

@@ -3,11 +3,11 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Backup;
-using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Store;
@@ -62,11 +62,17 @@ internal sealed class ClusterRestoreService(NodeHost host, Reads reads, Writes w
             Instances = { instances.Select(instance => Describe(state, restoration, instance)) },
             Outdated = { restoration.Outdated.Where(name => state.Running.Components.GetValueOrDefault(name)?.Stopped == true) },
         };
-        foreach (var component in state.Running.Components.Values.Where(item => item is { Stopped: true, Spec.Owner: "" }))
+        foreach (
+            var component in state.Running.Components.Values.Where(item => item is { Stopped: true, Spec.Kind: MemberKind.Main })
+        )
         {
-            if (restoration.IsDrill && DrillIsolation.FindObstacle(component.Spec) is { } obstacle)
+            if (restoration.IsDrill && DrillClones.FindObstacle(component.Spec) is { } obstacle)
             {
                 reply.NotStarted[component.Name] = obstacle;
+            }
+            else if (restoration.IsDrill && !reply.Outdated.Contains(component.Name) && DrillClones.NameOf(state, component.Spec) is { } clone)
+            {
+                reply.Clones[component.Name] = clone;
             }
         }
 
@@ -88,7 +94,7 @@ internal sealed class ClusterRestoreService(NodeHost host, Reads reads, Writes w
         {
             Instance = instance.ToString(),
             State = "no_backup",
-            Project = state.Running.OwnerOrSelf(instance.Component),
+            Project = Project.NameOf(state.Running, instance.Component),
             Version = restoration.Versions.GetValueOrDefault(instance),
         };
         if (!restoration.Backups.TryGetValue(instance, out var backup))

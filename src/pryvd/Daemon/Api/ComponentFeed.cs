@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Model;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 
@@ -50,7 +51,7 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
         var components = state.Running.Components;
         foreach (
             var component in names.Count == 0
-                ? components.Values.Where(item => item.Spec.Owner.Length == 0)
+                ? components.Values.Where(item => item.Spec.Kind == MemberKind.Main)
                 : names.Select(components.GetValueOrDefault).OfType<Model.Components.Component>()
         )
         {

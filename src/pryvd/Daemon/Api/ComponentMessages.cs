@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 using Pryvd.Specs;
 
 namespace Pryvd.Api;
@@ -28,7 +29,7 @@ internal static class ComponentMessages
             Stopped = component.Stopped,
             Deleting = component.Deleting,
             SpecJson = component.SpecJson,
-            Instances = { state.Running.WithDerived(component).SelectMany(item => InstancesOf(state, item)) },
+            Instances = { Target.ComponentsOf(state.Running, component).SelectMany(item => InstancesOf(state, item)) },
             ChangedIndex = component.Changed.Value,
             Update = UpdateOf(state, component),
         };
@@ -44,7 +45,7 @@ internal static class ComponentMessages
     private static Pryv.V1.ComponentUpdate? UpdateOf(ClusterState state, Component component)
     {
         // Include the generated components that run this component's programs on additional nodes, because they are updated too.
-        var stories = state.Running.WithDerived(component).Select(item => UpdateProgress.From(state, item)).ToList();
+        var stories = Target.ComponentsOf(state.Running, component).Select(item => UpdateProgress.From(state, item)).ToList();
         var story = stories.Find(item => item.Phase is not (UpdatePhase.None or UpdatePhase.RolledBack)) ?? stories[0];
         return story == UpdateProgress.None
             ? null

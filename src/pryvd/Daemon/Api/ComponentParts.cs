@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Node = Pryvd.Model.Node;
 
@@ -33,8 +34,8 @@ internal sealed class ComponentParts(NodeHost host)
     /// </summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
-        var assignments = state
-            .Running.WithDerived(state.Running.Components[component.Name])
+        var assignments = Target
+            .ComponentsOf(state.Running, state.Running.Components[component.Name])
             .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
             .Where(assignment => assignment.Spec.Parts.Count > 0)
             .ToDictionary(assignment => assignment.Instance.ToString());

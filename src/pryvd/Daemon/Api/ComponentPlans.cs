@@ -5,12 +5,12 @@ using Pryvd.Leader;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Rpc;
 using Component = Pryvd.Model.Components.Component;
 using SpecJson = Pryvd.Model.Components.SpecJson;
-using SpreadParts = Pryvd.Model.Components.SpreadParts;
 
 namespace Pryvd.Api;
 
@@ -102,8 +102,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
 
     private static PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
     {
-        var space = ComponentRequests.Namespace(request.Namespace);
-        var specs = ComponentRequests.Specs(input.State, request.Files, request.Former, space);
+        var space = RequestNames.Namespace(request.Namespace);
+        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space);
         DeployLimits.Require(grant, input.State, specs);
         if (
             specs.Select(spec => ComponentCommands.FindObstacle(input.State, spec)).FirstOrDefault(text => text is not null) is
@@ -113,7 +113,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             throw Errors.Conflict(obstacle);
         }
 
-        var desired = input with { State = specs.Aggregate(input.State, WithDerived) };
+        var desired = input with { State = specs.Aggregate(input.State, WithMembers) };
         if (NamespaceMemory.FindExcess(input.State, desired.State, space) is { } excess)
         {
             throw Errors.Conflict(excess);
@@ -286,20 +286,17 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     /// Returns a copy of the cluster state in which the spec's helper components are up to date. A helper component, such as
     /// shop.web, runs extra copies of one program on other nodes.
     /// </summary>
-    private static ClusterState WithDerived(ClusterState state, Model.Components.ComponentSpec spec)
+    private static ClusterState WithMembers(ClusterState state, Model.Components.ComponentSpec spec)
     {
         var components = state.Running.Components;
-        var derived = SpreadParts.Derive(spec).ToList();
-        foreach (
-            var surplus in SpreadParts
-                .DerivedFrom(state.Running, spec.Name)
-                .Where(old => !derived.Exists(item => item.Name == old.Name))
-        )
+        var wanted = Project.MemberSpecsOf(spec).ToList();
+        var present = Target.Resolve(state.Running, spec.Name)?.Components ?? [];
+        foreach (var surplus in present.Where(old => !wanted.Exists(item => item.Name == old.Name)))
         {
             components = components.SetItem(surplus.Name, surplus with { Deleting = true });
         }
 
-        return derived.Prepend(spec).Aggregate(state with { Running = state.Running with { Components = components } }, With);
+        return wanted.Aggregate(state with { Running = state.Running with { Components = components } }, With);
     }
 
     /// <summary>Returns the state as it would be after applying the spec. An identical spec changes nothing.</summary>

@@ -6,6 +6,8 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
+using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Specs;
 
@@ -76,7 +78,7 @@ internal sealed class ComponentService(
         IEnumerable<string> notes = [];
         if ((request.Compose?.Name ?? request.Project?.Component) is { } project)
         {
-            var (state, actor) = await BeginProjectCallAsync(ComponentRequests.Name(request.Namespace, project), context);
+            var (state, actor) = await BeginProjectCallAsync(RequestNames.Component(request.Namespace, project), context);
             notes = request.Compose is null
                 ? []
                 : await new ComposeRequests(_projects, images).ConvertAsync(state, request, actor, context);
@@ -111,7 +113,7 @@ internal sealed class ComponentService(
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var sees = Visibility.For(context);
         var rest = view
-            .State.Running.Components.Values.Where(item => item.Spec.Owner.Length == 0 && sees.Component(item.Name))
+            .State.Running.Components.Values.Where(item => item.Spec.Kind == MemberKind.Main && sees.Component(item.Name))
             .SkipWhile(item => string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0);
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
@@ -131,7 +133,7 @@ internal sealed class ComponentService(
 
     public override async Task<GetComponentReply> GetComponent(GetComponentRequest request, ServerCallContext context)
     {
-        var name = ComponentRequests.Name(request.Name);
+        var name = RequestNames.Component(request.Name);
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var restarts = await _restarts.ReadAsync(info, context);
@@ -147,6 +149,9 @@ internal sealed class ComponentService(
         };
     }
 
+    public override async Task<ResolveTargetReply> ResolveTarget(ResolveTargetRequest request, ServerCallContext context) =>
+        Targets.Resolve((await reads.GetViewAsync(request.Mode, context)).View.State.Running, request.Name);
+
     public override Task<ReadPartsReply> ReadParts(ReadPartsRequest request, ServerCallContext context) =>
         host.Workloads.ReadPartsAsync(request, context.CancellationToken);
 
@@ -158,7 +163,7 @@ internal sealed class ComponentService(
 
     public override Task<GetComponentReply> GetReplicas(GetComponentRequest request, ServerCallContext context)
     {
-        ComponentRequests.Name(request.Name);
+        RequestNames.Component(request.Name);
         return leader.CallAsync<GetComponentReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
     }
 
@@ -170,7 +175,7 @@ internal sealed class ComponentService(
         ServerCallContext context
     )
     {
-        var name = ComponentRequests.Name(request.Name);
+        var name = RequestNames.Component(request.Name);
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         return VersionMessages.ToProto(view.State, name, info) ?? throw NotFound(name);
     }
@@ -263,7 +268,7 @@ internal sealed class ComponentService(
         ServerCallContext context
     ) =>
         watches.RunAsync(context, responseStream, since: "", _ => new InstanceFeed(
-            request.Component.Length == 0 ? "" : ComponentRequests.Name(request.Component)
+            request.Component.Length == 0 ? "" : RequestNames.Component(request.Component)
         ));
 
     public override Task WatchComponents(
@@ -272,7 +277,7 @@ internal sealed class ComponentService(
         ServerCallContext context
     ) =>
         watches.RunAsync(context, session =>
-            new ComponentFeed([.. request.Names.Select(ComponentRequests.Name).Distinct()]).RunAsync(
+            new ComponentFeed([.. request.Names.Select(RequestNames.Component).Distinct()]).RunAsync(
                 session,
                 watches.Writer(responseStream, context),
                 context
@@ -287,7 +292,7 @@ internal sealed class ComponentService(
         IEnumerable<ComponentFile> files,
         FormerVersion? previous,
         string space
-    ) => ComponentRequests.Specs(host.RequireStore().Read().State, files, previous, space);
+    ) => SpecCompiler.Compile(host.RequireStore().Read().State, files, previous, space);
 
     /// <summary>This node may not have applied the creation of the namespace yet.</summary>
     private async Task AwaitNamespaceAsync(string space, ServerCallContext context)
@@ -304,7 +309,7 @@ internal sealed class ComponentService(
         ServerCallContext context
     )
     {
-        AuditLog.SetSubject(context, $"component/{ComponentRequests.Name(project)}");
+        AuditLog.SetSubject(context, $"component/{RequestNames.Component(project)}");
         (context as CheckedCall)?.Permit.Operate(project);
         InstanceNode.RequireOperator(host.RequireSession());
         var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
@@ -328,7 +333,7 @@ internal sealed class ComponentService(
             await _projects.AddAsync(envelope.PutComponent, project, actor, cancel);
         }
 
-        foreach (var password in DatabaseRequests.NewPasswords(host.RequireStore().Read().State, specs))
+        foreach (var password in ComponentRequests.NewPasswords(host.RequireStore().Read().State, specs))
         {
             envelope.PutComponent.SetVars ??= new SetVars();
             envelope.PutComponent.SetVars.Writes.Add(SealedWrites.Seal(host, password));

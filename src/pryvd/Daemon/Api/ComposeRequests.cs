@@ -4,6 +4,7 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Images;
 using Pryvd.Commands;
 using Pryvd.Model;
+using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;
@@ -29,7 +30,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         }
 
         var source = request.Compose;
-        var name = ComponentRequests.Name(request.Namespace, source.Name);
+        var name = RequestNames.Component(request.Namespace, source.Name);
         var stored = await projects.ValuesAsync(
             state.Vars.InScope(VarScope.ForComponent(name)),
             actor,
@@ -58,7 +59,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         {
             Component = name,
             Secrets = { project.Secrets.ToDictionary() },
-            RecordJson = project.Record.ToJson(),
+            RecordJson = (project.Record with { Secrets = null }).ToJson(),
         };
         request.Compose = null;
         return project.Notes.Concat(project.MissingData).Select(note => $"{note}");

@@ -77,11 +77,7 @@ internal sealed class DataCopyService(
         if (request.WithBackups && reply.Backups is not null)
         {
             (var stored, reply.BackupError) = await backups.TryListAsync(context);
-            var separate = Model.Components.SeparateParts.StoredOf(session.Store.Read().State.Running, request.Component);
-            foreach (var component in separate.Select(spec => spec.Name).Prepend(request.Component))
-            {
-                BackupMessages.AddTo(reply, component, stored, DateTimeOffset.FromUnixTimeMilliseconds(session.Time.NowMs));
-            }
+            BackupMessages.AddTo(reply, request.Component, stored, DateTimeOffset.FromUnixTimeMilliseconds(session.Time.NowMs));
         }
 
         return reply;

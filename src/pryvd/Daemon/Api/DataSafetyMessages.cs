@@ -1,5 +1,7 @@
+using System.Runtime.CompilerServices;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Planning;
 using DataSafety = Pryv.V1.DataSafety;
@@ -7,7 +9,7 @@ using GetRestartsReply = Pryv.V1.GetRestartsReply;
 
 namespace Pryvd.Api;
 
-/// <summary>Summarizes which copies of a component's data exist, and what would be lost if a machine died now.</summary>
+/// <summary>Summarizes which copies of a project's data exist, and what would be lost if a machine died now.</summary>
 internal static class DataSafetyMessages
 {
     /// <summary>
@@ -22,18 +24,21 @@ internal static class DataSafetyMessages
         ["replica"] = 3,
     };
 
+    /// <summary>A list of components asks once for each of them, and the answer needs all backup jobs.</summary>
+    private static readonly ConditionalWeakTable<ClusterState, HashSet<string>> _failedBackups = [];
+
     /// <summary>Returns null if the component keeps no data that needs protection.</summary>
     /// <param name="reported">
     /// The status of the standby copies, as reported to the leader. Empty for a read that does not contact the leader.
     /// </param>
     public static DataSafety? Create(ClusterState state, string component, GetRestartsReply reported)
     {
-        var instances = state
-            .Running.Assignments.ForComponent(component)
+        var target = Target.Resolve(state.Running, component);
+        var assignments = (target?.Assignments ?? [])
             .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower })
             .Where(assignment => assignment.Spec.Backup || assignment.Spec.IsReplicated || assignment.Standby is not null)
-            .Select(assignment => ForInstance(state, assignment, reported))
             .ToList();
+        var instances = assignments.ConvertAll(assignment => ForInstance(state, assignment, reported));
         if (instances.Count == 0)
         {
             return null;
@@ -46,9 +51,21 @@ internal static class DataSafetyMessages
             CopyMs = worst.CopyMs,
             StandbyMs = instances.Min(instance => instance.StandbyMs),
             BackupMs = instances.Min(instance => instance.BackupMs),
-            TestedMs = instances.Max(instance => instance.TestedMs),
+            TestedMs = TestedRestores.LastMs(state, assignments.Select(assignment => assignment.Instance)),
+            NotBackedUp = { FindNotBackedUp(state, assignments).Select(target!.Project.DisplayNameOf) },
             HistoryMs = instances.All(instance => instance.HistoryMs > 0) ? instances.Max(instance => instance.HistoryMs) : 0,
         };
+    }
+
+    /// <summary>The age of the other backups would hide these instances.</summary>
+    private static IEnumerable<InstanceId> FindNotBackedUp(ClusterState state, List<Assignment> assignments)
+    {
+        var data = DataSet.Create(assignments.Where(assignment => assignment.Spec.Backup)).Instances;
+        var missing = data.Where(instance => !state.Backups.ContainsKey($"{instance}")).ToList();
+        var failed = _failedBackups.GetValue(state, key => [.. BackupJob.FailedBackups(key).Select(item => item.Name)]);
+        return data.Where(instance =>
+            failed.Contains($"{instance}") || (missing.Contains(instance) && missing.Count < data.Count)
+        );
     }
 
     private static DataSafety ForInstance(ClusterState state, Assignment assignment, GetRestartsReply reported)
@@ -59,8 +76,7 @@ internal static class DataSafetyMessages
         {
             StandbyMs = hasStandby && standby is { Replaced: false } ? standby.MomentMs : 0,
             HistoryMs = hasStandby ? standby?.HistoryMs ?? 0 : 0,
-            BackupMs = state.Backups.GetValueOrDefault($"{assignment.Instance.First}"),
-            TestedMs = TestedRestores.LastMs(state, assignment.Instance),
+            BackupMs = BackupJob.DataMsOf(state, assignment.Instance),
         };
         (safety.Copy, safety.CopyMs) = safety switch
         {

@@ -2,7 +2,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.LogCollection;
-using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Node = Pryvd.Model.Node;
@@ -70,7 +70,7 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
         session
             .Store.Read()
             .State.Running.Versions.ForComponent(subject)
-            .SelectMany(version => SpreadParts.Derive(version.Spec))
+            .SelectMany(version => Project.MemberSpecsOf(version.Spec))
             .Select(spec => spec.Name)
             .Prepend(subject)
             .Distinct();

@@ -4,6 +4,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 using Pryvd.Specs;
 
 namespace Pryvd.Api;
@@ -45,10 +46,10 @@ internal static partial class DeployLimits
 
         // A clone has the data and secrets of its original, and a deleted component leaves them to its successor.
         var running = state.Running;
-        var owner = running.OwnerOrSelf(name);
-        string[] names = [name, owner, running.OwnerOrSelf(Clones.OriginalOf(state, owner))];
+        var owner = Project.NameOf(running, name);
+        string[] names = [name, owner, Project.NameOf(running, Clones.OriginalOf(state, owner))];
         return names
-            .Union(running.DerivedFrom(owner).Select(derived => derived.Name))
+            .Union(Project.Find(running, owner)?.Members.Select(member => member.Name) ?? [])
             .SelectMany(one =>
                 running
                     .Assignments.ForComponent(one)
@@ -69,7 +70,7 @@ internal static partial class DeployLimits
         var errors = Confinement.Check(spec).Select(error => $"{error.Path}: {error.Message}").ToList();
         if (!NamespaceName.IsQualified(spec.Name))
         {
-            errors.AddRange(FindSharedSecrets(state, SeparateParts.Join(spec)));
+            errors.AddRange(FindSharedSecrets(state, spec.WithAllParts()));
         }
 
         return errors.Count == 0

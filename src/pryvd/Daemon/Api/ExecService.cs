@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 using Pryvd.Sessions;

@@ -29,7 +29,7 @@ internal static class InstanceDrift
         if (component.Deleting)
         {
             // When a service goes back to one node, the change is complete only after its copies on other nodes are gone.
-            var isSurplusCopy = state.Running.Components.GetValueOrDefault(component.Spec.Owner) is { Deleting: false };
+            var isSurplusCopy = state.Running.Components.GetValueOrDefault(component.Spec.ProjectName) is { Deleting: false };
             return isSurplusCopy && shown.State != ComponentMessages.Unknown ? AwaitsRemoval : "";
         }
 

@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Store;
 
 namespace Pryvd.Api;
@@ -29,17 +30,8 @@ internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(Subj
             .Where(id => IsWatched(view.State, id.Split('/')[0]))
             .Select(id => Change(view.State, id));
 
-    /// <summary>
-    /// Whether the named component is watched. A helper component such as shop.web is matched by name, because its record
-    /// disappears with its last instance.
-    /// </summary>
     private bool IsWatched(ClusterState state, string name) =>
-        component.Length == 0
-        || name == component
-        || (
-            name.StartsWith(SpreadParts.NameOf(component, ""), StringComparison.Ordinal)
-            && (state.Running.Components.GetValueOrDefault(name)?.Spec.Owner ?? component) == component
-        );
+        component.Length == 0 || Project.Includes(state.Running, component, name);
 
     private static InstanceChange Change(ClusterState state, string text) =>
         InstanceId.TryParse(text, out var id) && state.Running.Assignments.Find(id) is { } item

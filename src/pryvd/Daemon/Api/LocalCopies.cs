@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 
@@ -27,13 +28,9 @@ internal static class LocalCopies
     {
         var catalog = CopyCatalog.Create(session);
         var scanned = await Task.Run(() => Scan(session), cancel);
-        var separate = Model
-            .Components.SeparateParts.StoredOf(session.Store.Read().State.Running, component)
-            .Select(spec => spec.Name)
-            .ToList();
-        var copies = scanned
-            .Where(copy => component.Length == 0 || copy.Component == component || separate.Contains(copy.Component))
-            .ToArray();
+        var members = Target.Resolve(session.Store.Read().State.Running, component)?.Members ?? [];
+        var names = members.Select(member => member.Name).Append(component).ToHashSet(StringComparer.Ordinal);
+        var copies = scanned.Where(copy => component.Length == 0 || names.Contains(copy.Component)).ToArray();
         if (measure)
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -6,6 +6,7 @@ using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Rpc;
@@ -58,10 +59,11 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
         var state = host.RequireStore().Read().State;
         var scope = VarScope.ForComponent(project.Component);
         var stored = state.Vars.InScope(scope).ToDictionary(item => item.Name.Key);
+        var (record, unused) = RecordSecrets(state, write, project);
         var changes = new SetVarsRequest
         {
             Scope = $"{scope}",
-            Vars = { Changes(project, stored, await ValuesAsync(stored.Values, actor, cancel)) },
+            Vars = { Changes(project, record.ToJson(), stored, await ValuesAsync(stored.Values, actor, cancel)) },
         };
         if (changes.Vars.Count > 0)
         {
@@ -76,10 +78,7 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
             };
         }
 
-        // A rehearsal stores its secrets before any version uses them.
-        var isRehearsing = state.Jobs.Values.Any(job => job.IsOpen && job.Kind == RehearsalJob.Kind.Name);
-        var unused = ReplacedSecrets.FindUnused(stored.Keys.Where(key => stored[key].IsSecret), SpecsInUse(state, write));
-        if (unused.Count > 0 && !isRehearsing)
+        if (unused.Count > 0)
         {
             command.DeleteVars = new DeleteVars
             {
@@ -100,6 +99,28 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
         }
     }
 
+    /// <summary>Returns the project's new record, and the replaced secrets that can be deleted.</summary>
+    public static (ProjectRecord Record, IReadOnlyList<string> Unused) RecordSecrets(
+        ClusterState state,
+        ComponentWrite write,
+        ProjectChange project
+    )
+    {
+        var record = ParseRecord(project.RecordJson);
+        var added = project.Secrets.Keys.Union(record.Secrets ?? []).ToList();
+        var history = state.Running.Versions.ForComponent(write.Name).Select(version => version.Spec);
+        var scope = VarScope.ForComponent(project.Component);
+        var earlier = (ProjectRecord.Find(state, write.Name)?.Secrets ?? ReplacedSecrets.FindEarlier(added, history))
+            .Where(key => state.Vars.Find(new VarName(scope, key)) is { IsSecret: true })
+            .ToList();
+
+        // A rehearsal stores its secrets before any version uses them.
+        var isRehearsing = state.Jobs.Values.Any(job => job.IsOpen && job.Kind == RehearsalJob.Kind.Name);
+        var unused = isRehearsing ? [] : ReplacedSecrets.FindUnused(earlier.Except(added), SpecsInUse(state, write));
+        var secrets = earlier.Union(added).Except(unused).Order(StringComparer.Ordinal).ToList();
+        return (record with { Secrets = secrets.Count > 0 ? secrets : null }, unused);
+    }
+
     public static ProjectRecord ParseRecord(string json)
     {
         try
@@ -114,6 +135,7 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
 
     private static IEnumerable<VarAssignment> Changes(
         ProjectChange project,
+        string record,
         Dictionary<string, ExtraVar> stored,
         Dictionary<string, string> values
     )
@@ -141,7 +163,6 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
             }
         }
 
-        var record = ParseRecord(project.RecordJson).ToJson();
         var storedRecord = stored.GetValueOrDefault(ProjectVariables.RecordKey);
         if (storedRecord?.Json != record)
         {
@@ -164,12 +185,11 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
         var isChanged = running.Components.GetValueOrDefault(write.Name)?.SpecJson != write.SpecJson;
         var retained = isChanged ? history.TakeLast((int)state.Settings.ComponentVersions - 1) : history;
         var clones = running.Versions.All.Where(version => version.Spec.Cloned?.Of == write.Name);
-        var instances = running.Assignments.All.Where(item => running.OwnerOrSelf(item.Instance.Component) == write.Name);
+        var instances = running.Assignments.All.Where(item => Project.NameOf(running, item.Instance.Component) == write.Name);
         return retained
             .Concat(clones)
             .Select(version => version.Spec)
             .Concat(instances.Select(item => item.Spec))
-            .Append(SpecJson.Read(write.SpecJson))
-            .Select(SeparateParts.Join);
+            .Append(SpecJson.Read(write.SpecJson));
     }
 }

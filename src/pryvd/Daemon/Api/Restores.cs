@@ -8,6 +8,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 using Actor = Pryvd.Model.Actor;
@@ -51,6 +52,7 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
 
         var session = host.RequireSession();
         await Reads.ConfirmPromptlyAsync(session, context);
+        request = new RestoreDataRequest(request) { Target = Targets.ForRestore(State.Running, request.Target) };
         var name = request.Target.Split('/')[0];
         var onNodes = await DataCopyService.ListOnNodesAsync(
             session,
@@ -70,9 +72,9 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
         var reported = await new RestartCounts(host, leader).ReadAsync(new ReadInfo(), context);
         var state = State;
         var components = state
-            .Running.Components.Values.Where(item => request.Lost ? item.Spec.Owner.Length == 0 : item.Name == name)
+            .Running.Components.Values.Where(item => request.Lost ? item.Spec.Kind == MemberKind.Main : item.Name == name)
             .Select(item => RestartCounts.Add(state, ComponentMessages.ToProto(state, item), reported));
-        return new RestorePlanner(request, onNodes, stored, session.Time.NowMs).Plan(components);
+        return new RestorePlanner(request, onNodes, stored, session.Time.NowMs) { Running = state.Running }.Plan(components);
     }
 
     public async Task<RestoreDataReply> StartAsync(RestoreDataRequest request, ServerCallContext context)

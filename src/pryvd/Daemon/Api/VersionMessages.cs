@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Specs;
 using Component = Pryvd.Model.Components.Component;
@@ -106,8 +107,8 @@ internal static class VersionMessages
                 component.DataRetention == DataRetention.Expires ? state.TimeMs + (state.Settings.DeletedHours * MsPerHour) : 0,
             Nodes =
             {
-                state
-                    .Running.WithDerived(component)
+                Target
+                    .ComponentsOf(state.Running, component)
                     .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
                     .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true })
                     .Select(assignment => state.Nodes.Find(assignment.Node)?.Name)

@@ -36,7 +36,7 @@ internal sealed class BackupScheduler(MemberSession session)
         }
         else if (TestedRestores.FindDue(state, session.Time.NowMs) is { } component)
         {
-            var test = RestoreTestJob.Create(state.Running, component.Spec, isRoot: Environment.IsPrivilegedProcess);
+            var test = RestoreTestJob.Create(state, component.Spec, isRoot: Environment.IsPrivilegedProcess);
             await StartAsync(test, SettingRule.RestoreTest.Key, $"a restore test of {component.Name}");
         }
     }

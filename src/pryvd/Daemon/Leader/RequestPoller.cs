@@ -4,6 +4,7 @@ using Pryv.Internal.V1;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Planning;
 using Pryvd.Sessions;
 
@@ -34,7 +35,7 @@ internal sealed class RequestPoller(NodeHost host, MemberSession session, Leader
 
         var request = new ReadRequestCountsRequest
         {
-            Components = { watched.SelectMany(running.WithDerived).Select(item => item.Name) },
+            Components = { watched.SelectMany(item => Target.ComponentsOf(running, item)).Select(item => item.Name) },
         };
         var proxies = input.State.Nodes.Active.Where(node =>
             !node.IsUnresponsive && running.Assignments.On(node.Id).Any(assignment => assignment.Spec.Traffic.Length > 0)
@@ -42,7 +43,7 @@ internal sealed class RequestPoller(NodeHost host, MemberSession session, Leader
         var replies = await Task.WhenAll(proxies.Take(MaxProxies).Select(node => QueryAsync(node, request, cancel)));
         var byOwner = replies
             .SelectMany(reply => reply.Series)
-            .ToLookup(series => running.OwnerOrSelf(series.Component), FromProto);
+            .ToLookup(series => Project.NameOf(running, series.Component), FromProto);
         await runner.EnqueueAsync(
             new LeaderEvent.RequestsCounted(
                 watched.ToImmutableDictionary(item => item.Name, item => byOwner[item.Name].ToArray())

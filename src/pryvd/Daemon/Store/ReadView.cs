@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryv.Consensus;
 using Pryvd.Commands;
 using Pryvd.Model;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
@@ -134,7 +135,7 @@ public sealed class ReadView
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
         var group = State.Nodes.FindActive(node)?.Group ?? State.Commissioned.GetValueOrDefault(node)?.Group ?? "";
-        component = Model.Components.SpreadParts.OwnerOrSelf(State.Running, component);
+        component = Project.NameOf(State.Running, component);
         var original = Model.Components.Clones.OriginalOf(State, component);
         IReadOnlyList<ExtraVar> ofClone = original == component ? [] : [.. State.Vars.InScope(VarScope.ForComponent(component))];
         return VarResolution.Resolve(State.Vars, node, group, original, ofClone);

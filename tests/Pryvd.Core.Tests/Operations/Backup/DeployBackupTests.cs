@@ -80,10 +80,11 @@ public sealed class DeployBackupTests
     [Fact]
     public void A_rehearsal_causes_no_backup()
     {
-        var clone = Clones.SpecOf(State.Running.Components["shop"].Spec, "shop-rehearsal", isIsolated: true);
+        var shop = State.Running.Components["shop"].Spec;
+        var clone = Clones.SpecOf(shop, "shop-rehearsal", isIsolated: true);
         Apply(
             Make.Envelope(envelope =>
-                envelope.PutJob = JobRecords.ToProto(CloneJob.Create(clone, [Pryvd.Backup.BackupTaskSpec.Newest]))
+                envelope.PutJob = JobRecords.ToProto(CloneJob.Create(shop, clone, [Pryvd.Backup.BackupTaskSpec.Newest]))
             )
         );
 

@@ -125,7 +125,7 @@ public sealed class CloneJobTests
     [Fact]
     public void A_restore_test_that_cannot_be_isolated_is_skipped_without_a_clone()
     {
-        Put(RestoreTestJob.Create(Running, Shop, isRoot: false));
+        Put(RestoreTestJob.Create(_records.State, Shop, isRoot: false));
         Finish();
 
         Assert.NotEmpty(Job.Get(RestoreTestJob.Skipped));
@@ -136,10 +136,10 @@ public sealed class CloneJobTests
     [Fact]
     public void A_restore_test_leaves_alone_a_clone_that_has_its_name()
     {
-        Put(CloneJob.Create(Clones.SpecOf(Shop, "shop-restore-test", isIsolated: true), ["0a", "0b"]));
+        Put(CloneJob.Create(Shop, Clones.SpecOf(Shop, "shop-restore-test", isIsolated: true), ["0a", "0b"]));
         Finish();
 
-        Put(RestoreTestJob.Create(Running, Shop, isRoot: true));
+        Put(RestoreTestJob.Create(_records.State, Shop, isRoot: true));
         Finish();
 
         Assert.NotEmpty(Job.Get(RestoreTestJob.Skipped));
@@ -149,7 +149,7 @@ public sealed class CloneJobTests
     [Fact]
     public void A_restore_test_that_cannot_fetch_a_backup_records_the_failure_and_purges_its_clone()
     {
-        Put(RestoreTestJob.Create(Running, Shop, isRoot: true));
+        Put(RestoreTestJob.Create(_records.State, Shop, isRoot: true));
         Finish("fetch shop-restore-test/1 newest");
 
         Assert.Equal(JobState.Failed, Job.State);

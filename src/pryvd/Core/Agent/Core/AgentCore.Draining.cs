@@ -1,6 +1,7 @@
 using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Core;
 
@@ -36,7 +37,7 @@ public sealed partial class AgentCore
 
     private bool HasClients(Assignment assignment)
     {
-        var isSpread = assignment is { Spec.Nodes: > 1 } or { Parent.Spec.Owner.Length: > 0 };
+        var isSpread = assignment is { Spec.Nodes: > 1 } or { Parent.Spec.Kind: not MemberKind.Main };
         return assignment.Spec.Routes.Count > 0 || (_self.HasPrivateNetwork && (assignment.Spec.Ports.Count > 0 || isSpread));
     }
 

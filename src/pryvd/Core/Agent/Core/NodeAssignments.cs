@@ -3,6 +3,7 @@ using Pryv.Consensus;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Core;
 

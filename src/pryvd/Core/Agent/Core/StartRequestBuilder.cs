@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryv.Consensus;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Core;
 
@@ -138,7 +139,7 @@ public static class StartRequestBuilder
         AgentSelf self
     )
     {
-        if (assignment.Parent is { Spec.Owner.Length: > 0 } && PartNetworks.HasOwnAddress(assignment))
+        if (assignment.Parent is { Spec.Kind: not MemberKind.Main } && PartNetworks.HasOwnAddress(assignment))
         {
             var name = $"{assignment.Instance.Part}-{self.Name}";
             settings.TryAdd("hostname", [name[..Math.Min(name.Length, SpecLimits.NameCharacters)]]);

@@ -1,4 +1,4 @@
-using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -25,7 +25,7 @@ public static class Clones
     /// </summary>
     public static ComponentSpec SpecOf(ComponentSpec original, string name, bool isIsolated)
     {
-        original = PostgresReplicas.ForClone(original);
+        original = SeparateParts.ForClone(original);
         var fixedPorts = original
             .Ports.Where(port => isIsolated && port is { Fixed: not null, Inside: null })
             .ToDictionary(port => port.Name, port => port.Fixed!.Value);
@@ -56,7 +56,7 @@ public static class Clones
     /// <summary>Returns why a clone of this spec cannot be isolated, or null if it can.</summary>
     public static string? FindIsolationObstacle(ComponentSpec spec)
     {
-        spec = SeparateParts.Join(spec);
+        spec = spec.WithAllParts();
 
         if (spec.Driver == Driver.Systemd)
         {
@@ -86,7 +86,7 @@ public static class Clones
             yield return "The clone has no schedule: it runs once, immediately.";
         }
 
-        if (original is { IsReplicated: true, IsSeparatePart: false })
+        if (original is { IsReplicated: true, Kind: not MemberKind.Database })
         {
             yield return "The clone is a primary without replicas, so writes that wait for a replica never complete.";
         }
@@ -110,6 +110,10 @@ public static class Clones
                 + "the original's files in them.";
         }
     }
+
+    /// <summary>Returns the name of a clone that pryvd creates by itself.</summary>
+    public static string NameOf(string original, string suffix) =>
+        original[..Math.Min(original.Length, SpecLimits.NameCharacters - suffix.Length)] + suffix;
 
     /// <summary>Returns why a new clone cannot have this name, or null if it can.</summary>
     public static string? FindNameConflict(ComponentTables running, string name)

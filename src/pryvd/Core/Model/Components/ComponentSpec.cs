@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -261,11 +262,22 @@ public sealed record ComponentSpec
     /// <summary>The major version of a PostgreSQL image whose name does not tell it, or 0.</summary>
     public int PostgresMajor { get; init; }
 
-    /// <summary>Whether this component was generated for one of its owner's <see cref="Separate"/> parts.</summary>
-    public bool IsSeparatePart => Owner.Length > 0 && KeepsData;
+    /// <summary>The name of the project that this component belongs to. An applied component has the name of its project.</summary>
+    public string ProjectName => Owner.Length > 0 ? Owner : Name;
+
+    public MemberKind Kind =>
+        this switch
+        {
+            { Owner: "" } => MemberKind.Main,
+            { KeepsData: true } => MemberKind.Database,
+            _ => MemberKind.Spread,
+        };
+
+    /// <summary>Whether the project has database members, whose services are missing from <see cref="Parts"/>.</summary>
+    public bool HasDatabases => Separate.Count > 0;
 
     /// <summary>Whether the cluster chooses the followers that a commit waits for (<see cref="CommitQuorum"/>).</summary>
-    public bool IsSynchronous => IsSeparatePart && IsReplicated;
+    public bool IsSynchronous => Kind == MemberKind.Database && IsReplicated;
 
     public bool IsReplicated => Replicas > 1;
 

@@ -1,4 +1,5 @@
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -7,8 +8,8 @@ public static class MachineLoss
 {
     public static IEnumerable<string> Describe(Settings settings, ComponentSpec spec)
     {
-        var parts = SeparateParts.Join(spec).Parts;
-        if (spec.Cloned is not null || spec.Owner.Length > 0 || spec.IsReplicated || !parts.Any(IsDatabase))
+        var parts = spec.WithAllParts().Parts;
+        if (spec.Cloned is not null || spec.Kind != MemberKind.Main || spec.IsReplicated || !parts.Any(IsDatabase))
         {
             yield break;
         }
@@ -48,7 +49,7 @@ public static class MachineLoss
             return "the copies on other nodes keep running";
         }
 
-        if (!spec.KeepsData && !SeparateParts.Has(spec, part.Name))
+        if (!spec.KeepsData && !spec.HasDatabase(part.Name))
         {
             return $"restart on another node {detection}{(StandIns.WritesData(part) ? ", with empty volumes" : "")}";
         }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -40,10 +41,7 @@ public static class PartAssignments
             Ports = parent.Ports,
             Routes = parent.Routes,
             Cloned = parent.Cloned,
-            After =
-                parent.Separate.Count == 0
-                    ? part.After
-                    : part.After.Where(item => !SeparateParts.Has(parent, item.Key)).ToDictionary(),
+            After = parent.HasDatabases ? part.After.Where(item => !parent.HasDatabase(item.Key)).ToDictionary() : part.After,
             Update = IsVerifiedAt(parent, part.Name) ? parent.Update : null,
             Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
         };

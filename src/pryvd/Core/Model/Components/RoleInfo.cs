@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -63,7 +64,8 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 
     /// <summary>A separate part publishes no port for replication, so its followers connect to the container.</summary>
     private static string HostOf(ClusterState state, Assignment primary, Node node) =>
-        primary.Spec.IsSeparatePart && state.AddressOf(AddressKeys.Container(primary, primary.Spec.Parts[0].Name)) is { } address
+        primary.Spec.Kind == MemberKind.Database
+        && state.AddressOf(AddressKeys.Container(primary, primary.Spec.Parts[0].Name)) is { } address
             ? address.ToString()
             : state.InstanceHostOf(node);
 

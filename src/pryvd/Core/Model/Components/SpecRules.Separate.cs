@@ -1,4 +1,5 @@
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -49,7 +50,7 @@ public static partial class SpecRules
             return "'rollback: data' would not include the database; remove it";
         }
 
-        if (!IsFullName(SpreadParts.NameOf(spec.Name, part.Name)))
+        if (!IsFullName(MemberNames.Create(spec.Name, part.Name)))
         {
             return $"the names of the project and the service together must be shorter than {SpecLimits.NameCharacters} characters";
         }

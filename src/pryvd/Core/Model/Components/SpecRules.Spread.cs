@@ -1,3 +1,5 @@
+using Pryvd.Model.Projects;
+
 namespace Pryvd.Model.Components;
 
 /// <summary>Validation of a component's services (parts) that run on several nodes.</summary>

@@ -1,5 +1,6 @@
 using System.Text;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
@@ -67,8 +68,8 @@ public static partial class SpecRules
     /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. False for log entries of cluster
     /// version 1.</param>
     public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) =>
-        spec.Parts.Count + spec.Separate.Count > 0
-            ? ValidateWithParts(SeparateParts.Join(spec), hasVars)
+        spec.Parts.Count > 0 || spec.HasDatabases
+            ? ValidateWithParts(spec.WithAllParts(), hasVars)
             :
             [
                 .. Identity(spec),

@@ -59,7 +59,7 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
         var isPaused = previous?.Update.IsPaused ?? false;
         if (
             previous is null
-            || item.Spec is { Parts: [], Separate: [_, ..] }
+            || item.Spec is { Parts: [], HasDatabases: true }
             || (item.Spec.Update is null && !(byDefault && RunsContinuously(item.Spec)))
         )
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Copies;
 

@@ -16,6 +16,9 @@ public static class RestoreCodes
     public const string NoCopy = "no_copy";
     public const string SeveralClusters = "several_clusters";
     public const string NotStarted = "not_started";
+    public const string DifferentMoments = "different_moments";
+    public const string EarlierMoment = "earlier_moment";
+    public const string Partial = "partial";
 
     /// <summary>Whether a copy with this warning is restored only if the caller accepts warnings.</summary>
     public static bool NeedsConsent(string code) => code is Incomplete or Inconsistent or Replaced or OtherCluster;

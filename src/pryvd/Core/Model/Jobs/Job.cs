@@ -79,6 +79,9 @@ public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
     /// <summary>The items that the step backed up, as keys of <see cref="ClusterState.Backups"/>.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
+    /// <summary>The time of the data in those backups, or 0 if it is not recorded.</summary>
+    public long SavedDataMs { get; init; }
+
     /// <summary>
     /// A change to the cloned component that must be applied in the same transaction as this job step, or null.
     /// </summary>

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Schema;
 
 namespace Pryvd.Model.Namespaces;
@@ -63,7 +64,7 @@ internal static class Confinement
     /// <summary>Returns everything that gives the component access beyond its containers.</summary>
     public static IReadOnlyList<SpecError> Check(ComponentSpec spec)
     {
-        spec = SeparateParts.Join(spec);
+        spec = spec.WithAllParts();
         var errors = CheckKeys(spec).ToList();
         if (spec.Parts.Count == 0)
         {

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Namespaces;
 
@@ -53,7 +54,7 @@ internal static class HostOwnership
     }
 
     private static IEnumerable<string> HostsOf(ComponentSpec spec) =>
-        SeparateParts.Join(spec).Routes.Where(route => !route.IsPrivate).Select(route => route.Host);
+        spec.WithAllParts().Routes.Where(route => !route.IsPrivate).Select(route => route.Host);
 
     /// <summary>Instances count too, because they serve the routes of their own version until they are updated or gone.</summary>
     private static IEnumerable<(string Namespace, string Host)> Claims(ClusterState state) =>

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Namespaces;
 
@@ -19,10 +20,7 @@ internal static class NamespaceMemory
 
     /// <summary>Generated components are counted from their owner's spec, because they follow it only after its trial.</summary>
     public static long UsedMb(ClusterState state, string space) =>
-        state
-            .ComponentsIn(space)
-            .SelectMany(component => SpreadParts.Derive(component.Spec).Append(component.Spec))
-            .Sum(spec => MbOf(state, spec));
+        state.ComponentsIn(space).SelectMany(component => Project.MemberSpecsOf(component.Spec)).Sum(spec => MbOf(state, spec));
 
     /// <summary>Returns why a change is too large, or null. A namespace above its limit may still be updated and shrink.</summary>
     public static string? FindExcess(ClusterState before, ClusterState after, string space) =>

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Namespaces;
 
@@ -10,7 +11,7 @@ internal static class NamespaceRules
     /// <summary>Returns the components that were applied to a namespace and are not being deleted.</summary>
     public static IEnumerable<Component> ComponentsIn(this ClusterState state, string space) =>
         state.Running.Components.Values.Where(item =>
-            item is { Deleting: false, Spec.Owner: "" } && NamespaceName.OfComponent(item.Name) == space
+            item is { Deleting: false, Spec.Kind: MemberKind.Main } && NamespaceName.OfComponent(item.Name) == space
         );
 
     /// <summary>Whether a component may run only while the private network isolates it.</summary>
@@ -74,7 +75,7 @@ internal static class NamespaceRules
     private static string? FindTakenPort(ClusterState state, string space, ComponentSpec spec)
     {
         static IEnumerable<int> NumbersOf(ComponentSpec item) =>
-            SeparateParts.Join(item).Ports.Select(port => port.Fixed).OfType<int>();
+            item.WithAllParts().Ports.Select(port => port.Fixed).OfType<int>();
 
         var others = state.Running.Components.Values.Where(item => NamespaceName.OfComponent(item.Name) != space);
         return NumbersOf(spec)

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Namespaces;
 
@@ -10,7 +11,7 @@ internal static class NamespaceSpecs
 
     public static ComponentSpec Adapt(NamespaceSetting space, ComponentSpec spec)
     {
-        spec = SeparateParts.Join(spec);
+        spec = spec.WithAllParts();
         spec = AdaptProcess(space, spec) with
         {
             Name = NamespaceName.Qualify(space.Name, spec.Name),

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Postgres;
 
@@ -65,8 +66,7 @@ public static class PostgresReplicas
         var isLikeOwner = !part.IsReplicated && owner.KeepsData;
         return separate with
         {
-            Name = SpreadParts.NameOf(owner.Name, part.Name),
-            Owner = owner.Name,
+            Name = MemberNames.Create(owner.Name, part.Name),
             Parts = [Wrap(part, $"${{{ClusterVariables.Prefix}{PasswordKey}}}")],
             Replicas = part.Replicas,
             Hooks = hooks,
@@ -87,31 +87,13 @@ public static class PostgresReplicas
         };
     }
 
-    /// <summary>
-    /// Returns a spec in which the database is an ordinary part. It keeps replica.sh, which replays the archived log.
-    /// </summary>
-    public static ComponentSpec ForClone(ComponentSpec spec)
-    {
-        if (spec.IsSeparatePart)
-        {
-            return spec with { Owner = "", Replicas = 1, Hooks = Sorted(spec.Hooks.Where(hook => hook.Key == HookNames.Delete)) };
-        }
-
-        var whole = SeparateParts.Join(spec);
-        return spec.Separate.Count == 0
-            ? spec
-            : whole with
-            {
-                Home = HomePolicy.Wait,
-                Parts =
-                [
-                    .. whole.Parts.Select(part => SeparateParts.Has(spec, part.Name) ? Wrap(part, password: "unused") : part),
-                ],
-            };
-    }
+    /// <summary>Returns the database as a part of a clone, which has no followers.</summary>
+    /// <param name="sharesHome">Whether the data folder also holds another database, so that each needs its own subfolders.</param>
+    public static ComponentSpec ForClone(ComponentSpec part, bool sharesHome) =>
+        Wrap(part, password: "unused", folderSuffix: sharesHome ? $"-{part.Name}" : "");
 
     /// <summary>Returns the part with replica.sh in front of the image's entry point.</summary>
-    private static ComponentSpec Wrap(ComponentSpec part, string password)
+    private static ComponentSpec Wrap(ComponentSpec part, string password, string folderSuffix = "")
     {
         var environment = Sorted(part.Environment);
         environment["REPLICA_PASSWORD"] = password;
@@ -125,7 +107,9 @@ public static class PostgresReplicas
         settings[ContainerSettings.Entrypoint] = CommandOf("start");
         settings["tmpfs"] = [.. settings.GetValueOrDefault("tmpfs", []), $"{RunFolder}:mode=1777"];
 
-        var own = ReplicaFolders.All.Select(folder => KeyValuePair.Create(ReplicaFolders.MountOf(folder), folder)).ToList();
+        var own = ReplicaFolders
+            .All.Select(folder => KeyValuePair.Create(ReplicaFolders.MountOf(folder), folder + folderSuffix))
+            .ToList();
         return part with
         {
             Replicas = 1,

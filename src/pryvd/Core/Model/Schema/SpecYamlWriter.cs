@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Schema;
 
@@ -10,7 +11,7 @@ internal static class SpecYamlWriter
 {
     public static YamlMap ToYaml(ComponentSpec spec) =>
         spec.Separate.Count > 0
-            ? ToYaml(SeparateParts.Join(spec))
+            ? ToYaml(spec.WithAllParts())
             : ToYaml(KeyScope.Component, spec, spec.Ports, [ImageSpec.DefaultData]);
 
     /// <summary>

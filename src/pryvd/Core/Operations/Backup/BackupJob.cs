@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -21,6 +22,9 @@ public static class BackupJob
     /// <summary>The names of the instances and users to back up. The first <see cref="DoneCount"/> are finished.</summary>
     private static readonly JobField<IReadOnlyList<string>> SubjectNames = JobField.List("what");
     private static readonly JobField<long> DoneCount = JobField.Integer("at");
+
+    /// <summary>When the backup of the current item began. The backup contains all writes before that time.</summary>
+    private static readonly JobField<long> BeganMs = JobField.Integer("began_ms");
     private static readonly JobField<string> Failures = JobField.Text("failed");
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
     private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
@@ -62,7 +66,8 @@ public static class BackupJob
     /// <param name="names">Instances, <see cref="UserEvent.SubjectOf">users</see> and <see cref="Cluster"/>.</param>
     public static Job Create(ClusterState state, IEnumerable<string> names)
     {
-        var ordered = names.OrderBy(name => JobOn(state, name) is not null).ToList();
+        // Databases come first, because their log can then be replayed to the moment of the project's files.
+        var ordered = names.OrderBy(name => JobOn(state, name) is not null).ThenByDescending(IsDatabase).ToList();
 
         // The backup after a deploy starts by itself, so a request for the cluster state waits for it instead of being refused.
         var waits = ordered[0] == Cluster && JobOn(state, Cluster)?.Get(DeployBackups.IsAfterDeploy) == true;
@@ -73,6 +78,9 @@ public static class BackupJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }.With(SubjectNames, ordered);
+
+        bool IsDatabase(string name) =>
+            InstanceId.TryParse(name, out var instance) && SourceAssignment(state, instance) is { Spec.IsSynchronous: true };
     }
 
     public static Job CreateScheduled(ClusterState state, IEnumerable<string> names) =>
@@ -138,6 +146,13 @@ public static class BackupJob
             .Where(assignment => assignment.Instance.First == instance.First)
             .OrderBy(assignment => assignment.Role == InstanceRole.Follower)
             .FirstOrDefault();
+
+    /// <summary>Returns the time of the data in an instance's last backup, or 0. A large backup ends hours after that time.</summary>
+    public static long DataMsOf(ClusterState state, InstanceId instance)
+    {
+        var endMs = state.Backups.GetValueOrDefault($"{instance.First}");
+        return Math.Min(endMs, state.Backups.GetValueOrDefault(BackupSettings.DataKeyOf($"{instance.First}"), endMs));
+    }
 
     /// <summary>Whether a replica's log goes to the backup repository.</summary>
     public static bool ArchivesLog(ClusterState state, Assignment replica) =>
@@ -227,7 +242,7 @@ public static class BackupJob
 
             return StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, node)}") with
             {
-                Job = reordered with { Subjects = [SubjectOf(name)], Work = task },
+                Job = reordered.With(BeganMs, input.NowMs) with { Subjects = [SubjectOf(name)], Work = task },
             };
         }
 
@@ -288,6 +303,9 @@ public static class BackupJob
                 ) with
                 {
                     Saved = UserOf(name) is null ? [name] : [],
+                    SavedDataMs = CommandVersions.FindNodeBehind(input.State, CommandVersions.Known) is null
+                        ? job.Get(BeganMs)
+                        : 0,
                 },
                 { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
                 _ when IsDeadOrRemoved(input, work.Node) && input.Waited > DeadNodeTimeout => Skip(

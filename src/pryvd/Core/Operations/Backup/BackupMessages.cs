@@ -25,6 +25,7 @@ public static class BackupMessages
             Incomplete = backup.IsIncomplete,
             Series = backup.Series,
             AfterDeploy = backup.IsAfterDeploy,
+            Project = backup.Project,
         };
         if (backup.Size is { } bytes)
         {
@@ -53,6 +54,7 @@ public static class BackupMessages
             IsIncomplete = info.Incomplete,
             Series = info.Series,
             IsAfterDeploy = info.AfterDeploy,
+            Project = info.Project,
             IsPointInTime = info.HasConsistent ? info.Consistent : null,
         };
 
@@ -92,7 +94,7 @@ public static class BackupMessages
         };
         var expiry = Retention.ExpiryTimes(settings, own, new BackupSubjects(policy.Scheduled, policy.Unscheduled), now);
         var copies = list.Copies.ToList();
-        foreach (var backup in own.Where(backup => backup.IsOf(component) && InstanceId.TryParse(backup.Subject, out _)))
+        foreach (var backup in own.Where(backup => backup.IsSelectedBy(component) && InstanceId.TryParse(backup.Subject, out _)))
         {
             var copy = ToCopy(backup);
             if (expiry.TryGetValue(backup.Id, out var expires))

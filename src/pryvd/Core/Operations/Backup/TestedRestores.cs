@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
 
@@ -24,7 +25,7 @@ public static class TestedRestores
     /// </summary>
     public static long LastMs(ClusterState state, InstanceId instance) => state.Backups.GetValueOrDefault(KeyOf(instance));
 
-    /// <summary>Returns the component whose restore test should start now, or null. Tests run one at a time, between backups.</summary>
+    /// <summary>Returns the main component of the project whose restore test should start now, or null. Tests run one at a time, between backups.</summary>
     public static Component? FindDue(ClusterState state, long nowMs)
     {
         var intervalMs = SettingRule.RestoreTest.Read(state.Vars);
@@ -46,7 +47,7 @@ public static class TestedRestores
         long AttemptMs(Component component) => state.PastMs(state.Backups.GetValueOrDefault(AttemptKeyOf(component.Name)));
         return BackupJob
             .Scheduled(state)
-            .GroupBy(instance => instance.Component)
+            .GroupBy(instance => Project.NameOf(state.Running, instance.Component))
             .Where(instances => instances.All(instance => state.Backups.GetValueOrDefault($"{instance}") > setupMs))
             .Select(instances => state.Running.Components[instances.Key])
             .Where(component => component is { Deleting: false, Stopped: false, Update.Stage: UpdateStage.None })
@@ -54,13 +55,24 @@ public static class TestedRestores
             .MinBy(AttemptMs);
     }
 
-    /// <summary>Returns the components whose last restore test failed, and whose backup nobody has verified since.</summary>
+    /// <summary>
+    /// Returns when the least recently tested member of a data set was tested, or 0. One instance stands for its member, because
+    /// all of them are backed up in the same way.
+    /// </summary>
+    public static long LastMs(ClusterState state, IEnumerable<InstanceId> data) =>
+        data.GroupBy(instance => instance.Component)
+            .Select(member => member.Max(instance => LastMs(state, instance)))
+            .DefaultIfEmpty()
+            .Min();
+
+    /// <summary>Returns the projects whose last restore test failed, and whose backups have not been verified since.</summary>
     public static IEnumerable<string> Failed(ClusterState state) =>
-        SettingRule.RestoreTest.Read(state.Vars) == 0
-            ? []
-            : state.Running.Components.Keys.Where(name =>
-                state.Backups.GetValueOrDefault(FailureKeyOf(name)) > LastMs(state, new InstanceId(name, 0))
-            );
+        from name in SettingRule.RestoreTest.Read(state.Vars) == 0 ? [] : state.Running.Components.Keys
+        let failedMs = state.Backups.GetValueOrDefault(FailureKeyOf(name))
+        where failedMs > 0
+        let data = Target.Resolve(state.Running, name)?.Data.Instances ?? []
+        where data.Count > 0 && failedMs > LastMs(state, data)
+        select name;
 
     /// <summary>Returns the component's last finished test, unless it has left the job history.</summary>
     public static Job? LastJob(ClusterState state, string component) =>

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using Pryvd.Commands;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
 
@@ -32,9 +35,9 @@ public static class CloneJob
     private static readonly JobField<string> Notice = JobField.Text("notice");
 
     /// <summary>
-    /// For a project with a separate part: the component of each source. All of them fill the clone's only instance.
+    /// For a project with databases: the component of each source. All of them fill the clone's only instance.
     /// </summary>
-    public static readonly JobField<IReadOnlyList<string>> Origins = JobField.List("origins");
+    private static readonly JobField<IReadOnlyList<string>> Origins = JobField.List("origins");
 
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DeletionTimeout = TimeSpan.FromMinutes(1);
@@ -54,8 +57,9 @@ public static class CloneJob
     public static readonly JobKind Kind = new("clone", [.. CopySteps, new("start", Start)]);
 
     /// <summary>Returns the state change that creates both the cloned component and the job that copies its data.</summary>
-    /// <param name="sources">The data source for each instance of the clone. Empty if the component keeps no data.</param>
-    public static JobChange Create(ComponentSpec clone, IReadOnlyList<string> sources)
+    /// <param name="original">The stored spec of the component whose data is copied.</param>
+    /// <param name="sources">The source for each instance in the <see cref="DataSet"/> of the original.</param>
+    public static JobChange Create(ComponentSpec original, ComponentSpec clone, IReadOnlyList<string> sources)
     {
         var job = new Job
         {
@@ -65,6 +69,11 @@ public static class CloneJob
             Step = CopySteps[0].Name,
         };
         var filled = job.With(Job.CloneOf, clone.Cloned!.Of).With(CloneName, clone.Name).With(Sources, sources);
+        if (original.HasDatabases)
+        {
+            filled = filled.With(Origins, [.. DataSet.Create(original).Instances.Select(instance => instance.Component)]);
+        }
+
         return new JobChange(filled, []) { CloneChange = new CloneChange(clone.Name, clone) { IsNew = true } };
     }
 
@@ -81,6 +90,18 @@ public static class CloneJob
 
         return job.Get(Job.CloneOf) is { Length: > 0 } original ? new InstanceId(original, instance.Ordinal) : instance;
     }
+
+    /// <summary>Until 0.8: returns why the project cannot be cloned yet, or null. A node of 0.6 mixes up two databases.</summary>
+    public static string? FindOlderNode(ClusterState state, ComponentSpec original) =>
+        original.DatabaseParts().Count() > 1 && CommandVersions.FindNodeBehind(state, CommandVersions.Known) is { } node
+            ? $"a clone with several databases needs pryvd 0.7 on all nodes, so upgrade node {node.Name} first"
+            : null;
+
+    /// <summary>Returns all instances whose data the job copies.</summary>
+    internal static IEnumerable<InstanceId> OriginsOf(Job job) =>
+        job.Get(Origins) is [_, ..] components
+            ? components.Select(component => new InstanceId(component, 0))
+            : job.Subjects.Select(subject => OriginOf(job, JobRules.InstanceOf(subject)!.Value));
 
     /// <summary>
     /// Runs a job step on the cloned component. If an operator has deleted the clone, rolls the job back instead.

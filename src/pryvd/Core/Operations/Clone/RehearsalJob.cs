@@ -32,8 +32,7 @@ public static class RehearsalJob
         [.. CloneJob.CopySteps, new("start", Start), new("update", Update), new(OutputStep, CollectOutput), new("delete", Finish)]
     );
 
-    public static string CloneNameOf(string component) =>
-        component[..Math.Min(component.Length, SpecLimits.NameCharacters - NameSuffix.Length)] + NameSuffix;
+    public static string CloneNameOf(string component) => Clones.NameOf(component, NameSuffix);
 
     /// <summary>Extends a new job that clones a component, so that the job also tests an update on the clone.</summary>
     /// <param name="next">The clone's spec, updated to the version that is being tested.</param>

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using Pryvd.Backup;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
 
-/// <summary>Starts a component's newest backups as an isolated clone, waits for its health checks, and deletes the clone.</summary>
+/// <summary>Starts a project's newest backups as an isolated clone, waits for its health checks, and deletes the clone.</summary>
 public static class RestoreTestJob
 {
     /// <summary>Milliseconds from the start of the job until the clone was healthy.</summary>
@@ -36,17 +38,17 @@ public static class RestoreTestJob
 
     /// <summary>Returns the change that starts the test. If no clone is possible, the job only reports that.</summary>
     /// <param name="isRoot">Whether the daemons run as root, which isolation requires.</param>
-    public static JobChange Create(ComponentTables running, ComponentSpec original, bool isRoot)
+    public static JobChange Create(ClusterState state, ComponentSpec original, bool isRoot)
     {
-        var stem = original.Name.Replace('.', '-');
-        var name = stem[..Math.Min(stem.Length, SpecLimits.NameCharacters - NameSuffix.Length)] + NameSuffix;
+        var name = Clones.NameOf(original.Name.Replace('.', '-'), NameSuffix);
         var clone = Clones.SpecOf(original, name, isIsolated: true);
-        var change = CloneJob.Create(clone, [.. Enumerable.Repeat(BackupTaskSpec.Newest, original.Count)]);
+        var change = CloneJob.Create(original, clone, [.. DataSet.Create(original).Instances.Select(_ => BackupTaskSpec.Newest)]);
         var job = change.Job with { Kind = Kind.Name };
         ImmutableArray<string> saved = [TestedRestores.AttemptKeyOf(original.Name)];
-        return (FindObstacle(original, clone, isRoot) ?? Clones.FindNameConflict(running, name)) is { } obstacle
+        var obstacle = FindObstacle(original, clone, isRoot) ?? Clones.FindNameConflict(state.Running, name);
+        return (obstacle ?? CloneJob.FindOlderNode(state, original)) is { } reason
             ? new JobChange(
-                job.With(Skipped, obstacle) with
+                job.With(Skipped, reason) with
                 {
                     Step = ReportStep,
                     Subjects = [$"restore-test/{original.Name}"],
@@ -65,7 +67,7 @@ public static class RestoreTestJob
 
     private static string? FindObstacle(ComponentSpec original, ComponentSpec clone, bool isRoot)
     {
-        if (original.Count == 0 || original.Schedule is not null)
+        if (clone.Count == 0 || original.Schedule is not null)
         {
             return "the component runs on each node or on a schedule";
         }
@@ -143,10 +145,9 @@ public static class RestoreTestJob
         }
 
         var took = JobMessages.Time(TimeSpan.FromSeconds(Math.Ceiling(job.Get(RestoreMs).GetValueOrDefault() / 1_000.0)));
-        var tested = job.Subjects.Select(subject => CloneJob.OriginOf(job, JobRules.InstanceOf(subject)!.Value));
         return StepResult.Done($"the newest backup of {original} was restored and healthy after {took}") with
         {
-            Saved = [.. tested.Select(TestedRestores.KeyOf)],
+            Saved = [.. CloneJob.OriginsOf(job).Select(TestedRestores.KeyOf)],
         };
     }
 }

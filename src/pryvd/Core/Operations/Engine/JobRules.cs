@@ -243,6 +243,7 @@ public static class JobRules
             Instances = [.. result.Instances],
             Users = [.. result.Users],
             Saved = result.Saved,
+            SavedDataMs = result.SavedDataMs,
             CloneChange = result.CloneChange,
         };
 

@@ -25,6 +25,9 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// <summary>The names of what this step backed up: instances, or the cluster state.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
+    /// <inheritdoc cref="JobChange.SavedDataMs"/>
+    public long SavedDataMs { get; init; }
+
     /// <summary>
     /// A change to the cloned component that the job works on, or null. It is returned with the outcome 'wait', and both are
     /// applied atomically.

@@ -4,6 +4,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
 
@@ -353,7 +354,7 @@ public static class RestoreJob
                 return Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}");
             }
 
-            var timeout = assignment.Spec.IsSeparatePart ? ReplayTimeout : StartTimeout;
+            var timeout = assignment.Spec.Kind == MemberKind.Database ? ReplayTimeout : StartTimeout;
             if (hasFailed || (input.Waited > timeout && status?.Reason != StatusReason.DeletingRemovedUsers))
             {
                 return StartRollback(

@@ -25,6 +25,11 @@ public sealed class RestorePlanner(
         .. new[] { CopyRole.History, CopyRole.PreUpdate, CopyRole.Retired }.Select(CopyCodes.Format),
     ];
 
+    /// <summary>Tells which instances belong to one project, and must therefore return to one moment.</summary>
+    public ComponentTables Running { get; init; } = ComponentTables.Empty;
+
+    private long? AtMs => request.HasAtMs ? request.AtMs : null;
+
     public static RestoreSource SourceOf(CopyInfo copy) =>
         new()
         {
@@ -48,7 +53,21 @@ public sealed class RestorePlanner(
         foreach (var component in components)
         {
             var instances = component.Instances.GroupBy(LostData.SubjectOf).Where(IsSelected).ToList();
-            instances.ForEach(replicas => AddInstance(plan, replicas.Key, replicas.FirstOrDefault(LostData.NeedsRestore)));
+            var project = ProjectRestore.Create(Running, component.Name, [.. instances.Select(replicas => replicas.Key)]);
+            var moment = request.Lost || request.Copy.Length > 0 ? null : project.FindMoment(AtMs, ChooseWithLog);
+            if (request.HasAtMs && moment is not null && project.FindObstacle(moment) is { } obstacle)
+            {
+                plan.Obstacles.Add(obstacle);
+                continue;
+            }
+
+            foreach (var replicas in instances)
+            {
+                var atMs = project.TimeOf(replicas.Key, moment) ?? AtMs;
+                AddInstance(plan, replicas.Key, replicas.FirstOrDefault(LostData.NeedsRestore), atMs);
+            }
+
+            plan.Warnings.Add(project.Warnings(plan.Copies, request.HasAtMs ? moment : null));
             if (instances.Count > 0 && JsonNode.Parse(component.SpecJson)?["hooks"]?[HookNames.Import] is not null)
             {
                 var warning =
@@ -100,7 +119,10 @@ public sealed class RestorePlanner(
         }
     }
 
-    private void AddInstance(RestorePlan plan, string instance, Instance? lost)
+    private RestoreCandidate? ChooseWithLog(string instance, long? atMs) =>
+        CopyPolicy.ChooseForRestore([.. CandidatesOf(instance, atMs, replaysLog: true).Keys], QueryOf(instance, atMs)).Copy;
+
+    private void AddInstance(RestorePlan plan, string instance, Instance? lost, long? atMs)
     {
         if (lost is not null && LostData.DescribeNewerData(lost, ClusterTimeText.Format) is { } newer)
         {
@@ -119,9 +141,9 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.NewerData, instance, $"For {lost.Id}, newer data exists: {newer}."));
         }
 
-        var candidates = CandidatesOf(instance);
-        var choice = CopyPolicy.ChooseForRestore([.. candidates.Keys], QueryOf(instance));
-        var (fromMs, toMs) = (choice.Copy?.TimeMs ?? 0, request.HasAtMs ? request.AtMs : long.MaxValue);
+        var candidates = CandidatesOf(instance, atMs, replaysLog: atMs is not null || request.Lost);
+        var choice = CopyPolicy.ChooseForRestore([.. candidates.Keys], QueryOf(instance, atMs));
+        var (fromMs, toMs) = (choice.Copy?.TimeMs ?? 0, atMs ?? long.MaxValue);
         if (
             !request.OnlyBackups
             && FixedCopiesOf(instance).Any(copy => copy.Damaged && copy.TimeMs > fromMs && copy.TimeMs <= toMs)
@@ -141,7 +163,7 @@ public sealed class RestorePlanner(
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
     }
 
-    private Dictionary<RestoreCandidate, CopyInfo> CandidatesOf(string instance)
+    private Dictionary<RestoreCandidate, CopyInfo> CandidatesOf(string instance, long? atMs, bool replaysLog)
     {
         var candidates = new Dictionary<RestoreCandidate, CopyInfo>();
         foreach (var copy in request.OnlyBackups ? [] : FixedCopiesOf(instance).Where(copy => !copy.Damaged))
@@ -150,10 +172,9 @@ public sealed class RestorePlanner(
                 copy;
         }
 
-        var replaysLog = request.HasAtMs || request.Lost;
         foreach (var stored in backups.Where(backup => backup.Subject == instance))
         {
-            var backup = replaysLog ? RecoveryPoint.RollForward(stored, request.HasAtMs ? request.AtMs : null) : stored;
+            var backup = replaysLog ? RecoveryPoint.RollForward(stored, atMs) : stored;
             candidates[RestoreCandidate.From(backup, onNodes.Backups?.Cluster)] = new CopyInfo(BackupMessages.ToCopy(backup))
             {
                 Id = backup.Id,
@@ -173,10 +194,10 @@ public sealed class RestorePlanner(
     /// <summary>
     /// The cluster records only the latest replacement. Earlier ones are known from the data that they replaced.
     /// </summary>
-    private RestoreQuery QueryOf(string instance)
+    private RestoreQuery QueryOf(string instance, long? atMs)
     {
         var replaced = FixedCopiesOf(instance).Where(copy => copy.Reason == CopyCodes.Format(CopyReason.Replaced));
-        return new RestoreQuery(nowMs, request.HasAtMs ? request.AtMs : null, request.Copy)
+        return new RestoreQuery(nowMs, atMs, request.Copy)
         {
             ReplacedMs = [.. replaced.Select(copy => copy.TimeMs), onNodes.ReplacedMs.GetValueOrDefault(instance)],
         };

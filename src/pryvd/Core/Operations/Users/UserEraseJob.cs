@@ -4,6 +4,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 
 namespace Pryvd.Operations;

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Agent.Images;
 using Pryvd.Guard;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Artifacts;
@@ -125,7 +126,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images, F
             return;
         }
 
-        foreach (var process in specs.SelectMany(spec => Model.Components.SeparateParts.Join(spec).ProcessSpecs))
+        foreach (var process in specs.SelectMany(spec => spec.WithAllParts().ProcessSpecs))
         {
             if (
                 process is { Image: { } image, Artifact.Sha256: var sha256 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Commands;
 using Pryvd.Model;
+using Pryvd.Model.Projects;
 using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Images;
@@ -16,7 +17,7 @@ internal sealed class ImageAudit(ClusterSession session, ArtifactStore store)
         var state = session.Store.Read().State;
         var users = (
             from component in state.Running.Components.Values
-            where component is { Deleting: false, Spec.Owner: "" }
+            where component is { Deleting: false, Spec.Kind: MemberKind.Main }
             from process in component.Spec.ProcessSpecs
             where process is { Image: not null, Artifact: not null }
             select (process.Artifact!.Sha256, Component: component.Name, Image: process.Image!.Name)

@@ -8,6 +8,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Images;
 
@@ -112,7 +113,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     private IEnumerable<(string Namespace, ComponentSpec Process)> UsesOf(string id) =>
         from spec in host.RequireStore().Read().State.Running.Versions.All.Select(version => version.Spec).Concat(Components)
-        from process in SeparateParts.Join(spec).ProcessSpecs
+        from process in spec.WithAllParts().ProcessSpecs
         where process.Image?.Id == id
         select (NamespaceName.OfComponent(spec.Name), process);
 

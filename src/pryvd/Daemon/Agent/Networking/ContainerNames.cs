@@ -7,6 +7,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 using Pryvd.Network;
 using Pryvd.Sessions;
 
@@ -176,7 +177,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     private static bool IsOwn(NetworkName name, ClusterState state, InstanceId container) =>
         name is { Part: { Network: "" } part }
         && InstanceForwarding.HasSeveralContainers(part)
-        && name.Spec.Name == state.Running.OwnerOrSelf(container.Component)
+        && name.Spec.Name == Project.NameOf(state.Running, container.Component)
         && name.Spec.PartProcesses.Any(process =>
             process.Name == StandIns.OwnerOf(container.Part) && process.Part.Name == part.Name
         );

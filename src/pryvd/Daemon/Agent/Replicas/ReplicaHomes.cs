@@ -8,6 +8,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Replicas;
 
@@ -36,7 +37,7 @@ internal sealed class ReplicaHomes(AgentContext context)
 
     /// <summary>Whether a follower whose data folder is gone, as on a reinstalled machine, may copy the database again.</summary>
     public bool MayStartEmpty(Assignment program) =>
-        program.Parent is { Spec.IsSeparatePart: true, Role: InstanceRole.Follower } follower
+        program.Parent is { Spec.Kind: MemberKind.Database, Role: InstanceRole.Follower } follower
         && !Path.Exists(Paths.Home(follower.Instance))
         && CopyPolicy.MayReplaceFollower(State, follower);
 
@@ -68,6 +69,20 @@ internal sealed class ReplicaHomes(AgentContext context)
         }
 
         DirectoryTree.Delete($"{backup}/{HomeState.Folder}");
+    }
+
+    /// <summary>Gives pryvd's own folders in the fetched copy of a database the names under which a clone mounts them.</summary>
+    public static void RenameForClone(string copy, ComponentSpec database)
+    {
+        foreach (var folder in ReplicaFolders.All)
+        {
+            var name = database.Folders[ReplicaFolders.MountOf(folder)];
+            if (name != folder && Path.Exists($"{copy}/{folder}"))
+            {
+                CopyStore.Delete($"{copy}/{name}");
+                CopyStore.Rename($"{copy}/{folder}", $"{copy}/{name}");
+            }
+        }
     }
 
     /// <summary>Moves the folders of a separate part into the data folder of a clone, which runs all parts together.</summary>
@@ -117,7 +132,7 @@ internal sealed class ReplicaHomes(AgentContext context)
     /// <summary>Moves the part's folders out of the data folder of the instance that ran the part until now.</summary>
     private async Task TakeFromOwnerAsync(Assignment replica, CancellationToken cancel)
     {
-        var (owner, part) = (new InstanceId(replica.Spec.Owner, 0), replica.Spec.Parts[0]);
+        var (owner, part) = (new InstanceId(replica.Spec.ProjectName, 0), replica.Spec.Parts[0]);
         var deadline = Deadline.In(StopTimeout);
         while (
             (await context.Driver.ListAsync(cancel)).Any(run =>

@@ -13,6 +13,7 @@ using Pryvd.Agent.Storage;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Runner;
@@ -387,7 +388,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private async Task PrepareFolderAsync(Assignment assignment)
     {
         var result = CreateFolder(assignment);
-        if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.IsSeparatePart: true } replica)
+        if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.Kind: MemberKind.Database } replica)
         {
             try
             {

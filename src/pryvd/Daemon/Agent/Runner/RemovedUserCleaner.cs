@@ -4,6 +4,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Rows;
 using Pryvd.Model.Users;
 using Pryvd.Store;

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 using Pryvd.Rpc;
 using User = Pryvd.Model.Users.User;
@@ -78,33 +79,15 @@ internal static class BackupRequest
             return [name];
         }
 
-        List<Assignment> found;
-        if (InstanceId.TryParse(name, out var instance))
-        {
-            found = BackupJob.SourceAssignment(state, instance) is { } source ? [source] : [];
-        }
-        else
-        {
-            var separate = state.Running.DerivedFrom(name).Where(item => item.Spec.IsSeparatePart).ToList();
-            found =
-            [
-                .. state.Running.Assignments.ForComponent(name).Where(item => separate.Count == 0 || item.Spec.KeepsData),
-                .. separate.SelectMany(item => state.Running.Assignments.ForComponent(item.Name)),
-            ];
-        }
-
-        if (found.Count == 0)
+        if (Target.Resolve(state.Running, name) is not { } target || !target.Assignments.Any())
         {
             throw Errors.NotFound(
                 $"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd component list' shows the existing ones."
             );
         }
 
-        if (!found.All(assignment => assignment.Spec.KeepsData))
-        {
-            throw Errors.Invalid($"{name} keeps no data: its component has 'home: anywhere'.");
-        }
-
-        return found.Select(assignment => assignment.Instance.First.ToString());
+        return target.Data.Instances is [_, ..] instances
+            ? instances.Select(instance => instance.ToString())
+            : throw Errors.Invalid($"{name} keeps no data: its component has 'home: anywhere'.");
     }
 }

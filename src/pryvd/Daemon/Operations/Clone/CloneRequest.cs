@@ -4,6 +4,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 
 namespace Pryvd.Operations;
@@ -43,12 +44,12 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             throw Errors.Invalid($"{name} is itself a clone. Clone {clone.Of} instead.");
         }
 
-        if (files.Append(component.Spec).Any(spec => spec.Name == component.Name && spec.Separate.Count > 1))
+        if (CloneJob.FindOlderNode(state, component.Spec) is { } obstacle)
         {
-            throw Errors.Invalid($"{name} cannot be cloned or rehearsed, because it has several databases with replicas.");
+            throw Errors.Conflict($"{name} cannot be cloned: {obstacle}.");
         }
 
-        if (SeparateParts.Join(component.Spec).Count == 0)
+        if (component.Spec.WithAllParts().Count == 0)
         {
             throw Errors.Invalid($"{name} cannot be cloned: it has no instances, or has an instance on each node.");
         }
@@ -68,18 +69,13 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
     /// <exception cref="Grpc.Core.RpcException">The clone would not be a valid component.</exception>
     public JobChange ToJob(bool isIsolated)
     {
-        var clone = CloneJob.Create(SpecOf(Current, isIsolated), Current.KeepsData || Origins.Count > 0 ? Sources() : []);
-        if (Origins.Count > 0)
-        {
-            clone = clone with { Job = clone.Job.With(CloneJob.Origins, Origins) };
-        }
-
+        var clone = CloneJob.Create(Current, SpecOf(Current, isIsolated), Sources());
         if (Next is null)
         {
             return clone;
         }
 
-        if (Current.KeepsData && (SeparateParts.Join(Current).Parts.Count > 0) != (SeparateParts.Join(Next).Parts.Count > 0))
+        if (Current.KeepsData && (Current.WithAllParts().Parts.Count > 0) != (Next.WithAllParts().Parts.Count > 0))
         {
             throw Errors.Conflict(
                 $"The new version of {Current.Name} would not find its data, because adding or removing 'parts' changes "
@@ -87,7 +83,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             );
         }
 
-        var next = SpecOf(Next with { Count = SeparateParts.Join(Current).Count }, isIsolated);
+        var next = SpecOf(Next with { Count = Current.WithAllParts().Count }, isIsolated);
         return SpecJson.Write(next).Length <= MaxSpecCharacters
             ? RehearsalJob.Create(clone, next, Request.Keep)
             : throw Errors.Invalid(
@@ -103,18 +99,10 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             : spec;
     }
 
-    private List<string> Origins =>
-        Current switch
-        {
-            { Separate: [] } => [],
-            { KeepsData: true, Count: > 0 } => [Current.Name, SpreadParts.NameOf(Current.Name, Current.Separate[0].Name)],
-            _ => [SpreadParts.NameOf(Current.Name, Current.Separate[0].Name)],
-        };
-
     private List<string> Sources()
     {
-        var count = Math.Max(Current.Count, Origins.Count);
-        if (Request.Sources.Count == 0)
+        var count = DataSet.Create(Current).Instances.Count;
+        if (Request.Sources.Count == 0 || count == 0)
         {
             return [.. Enumerable.Repeat(CloneJob.Live, count)];
         }

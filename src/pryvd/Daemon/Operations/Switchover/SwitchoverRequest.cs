@@ -2,8 +2,10 @@ using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
+using Member = Pryvd.Model.Projects.Member;
 
 namespace Pryvd.Operations;
 
@@ -48,24 +50,23 @@ internal static class SwitchoverRequest
 
     /// <summary>The instance of a project stands for its database, if it has exactly one with replicas.</summary>
     private static InstanceId ReplicatedInstanceOf(ClusterState state, InstanceId instance) =>
-        ReplicatedPartsOf(state, instance) is [var database] ? instance with { Component = database } : instance;
+        ReplicatedPartsOf(state, instance) is [var database] ? instance with { Component = database.Name } : instance;
 
-    private static List<string> ReplicatedPartsOf(ClusterState state, InstanceId instance) =>
+    private static List<Member> ReplicatedPartsOf(ClusterState state, InstanceId instance) =>
         [
-            .. state
-                .Running.DerivedFrom(instance.Component)
-                .Where(item => item is { Deleting: false, Spec.IsReplicated: true })
-                .Select(item => item.Name),
+            .. (Target.Resolve(state.Running, instance.Component)?.Members ?? []).Where(member =>
+                member is { Kind: MemberKind.Database, Component.Deleting: false, Spec.IsReplicated: true }
+            ),
         ];
 
     private static string AdviceFor(ClusterState state, InstanceId instance)
     {
         if (ReplicatedPartsOf(state, instance) is [_, ..] databases)
         {
-            return $"Name one of its databases: {string.Join(", ", databases.Select(name => $"{name}/0"))}.";
+            return $"Name one of its databases: {string.Join(", ", databases.Select(member => member.DisplayName))}.";
         }
 
-        var parts = SeparateParts.Join(state.Running.Components[instance.Component].Spec).Parts;
+        var parts = state.Running.Components[instance.Component].Spec.WithAllParts().Parts;
         return parts.FirstOrDefault(part => PostgresImage.MajorOf(part) > 0) is { } postgres
             ? $"Add 'x-pryvd: {{ replicas: 3 }}' to the service {postgres.Name} to replicate it."
             : $"Set 'replicas: 2' in the component file of {instance.Component} to add a replica that can take over.";

@@ -2,7 +2,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Users;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Store;
 using Job = Pryvd.Model.Jobs.Job;

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 using Pryvd.Rpc;
 using Pryvd.Store;
@@ -26,7 +27,7 @@ internal static class UserRequests
 
         var all = state
             .Running.Components.Values.Where(component =>
-                component is { Deleting: false, Spec.IsSeparatePart: false } && !NamespaceName.IsQualified(component.Name)
+                component is { Deleting: false, Spec.Kind: not MemberKind.Database } && !NamespaceName.IsQualified(component.Name)
             )
             .Select(component => component.Name)
             .ToList();

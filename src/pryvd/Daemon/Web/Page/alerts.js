@@ -45,7 +45,7 @@ export function downtimeOf(cluster, instance) {
 }
 
 // Returns the facts that tell whether a component's data is safe, by their labels.
-export function safetyOf({ copy, copyMs, standbyMs, backupMs, testedMs }, snapshots, isDown) {
+export function safetyOf({ copy, copyMs, standbyMs, backupMs, testedMs, notBackedUp = [] }, snapshots, isDown) {
   const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
   const atRisk = isDown ? `The writes after ${clock(copyMs)} would be lost.` : `The writes of the last ${since(copyMs)} would be lost.`;
   const [kind, loss] = {
@@ -59,6 +59,7 @@ export function safetyOf({ copy, copyMs, standbyMs, backupMs, testedMs }, snapsh
     'If its machine is lost': h('span', {}, mark(kind), loss),
     Standby: ago(standbyMs, copy === 'unknown' ? 'unknown' : 'none'),
     'Last backup': ago(backupMs, 'none'),
+    'Not backed up': notBackedUp.length > 0 ? h('span', {}, mark('bad'), notBackedUp.join(', ')) : undefined,
     'Last tested restore': ago(testedMs, 'never'),
     History: snapshots && (snapshots.length === 0 ? 'none' : `${count(snapshots.length, 'snapshot')}, back to ${clock(Math.min(...snapshots))}`),
   };

@@ -5,6 +5,7 @@ using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations.Work;
 
@@ -52,9 +53,8 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             var folder = Create(job, assignment);
             var environment = new Dictionary<string, string>
             {
-                [InstanceVariables.Backup] = assignment.Spec.IsSeparatePart
-                    ? ReplicaFolders.MountOf(ReplicaFolders.Backup)
-                    : folder,
+                [InstanceVariables.Backup] =
+                    assignment.Spec.Kind == MemberKind.Database ? ReplicaFolders.MountOf(ReplicaFolders.Backup) : folder,
             };
             var hook = ReadyHook.From(
                 HookNames.Backup,
@@ -64,7 +64,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             // Let the backup process delete the dump folder, so that a large deletion does not block the daemon's other tasks.
             var deletion = new ReadyHook(
                 HookNames.Backup,
-                assignment.Spec.IsSeparatePart
+                assignment.Spec.Kind == MemberKind.Database
                     ? ["/usr/bin/find", folder, "-xdev", "-mindepth", "1", "-delete"]
                     : ["/bin/rm", "-rf", "--one-file-system", "--", folder],
                 new Dictionary<string, string>(),
@@ -86,7 +86,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
     {
         var (home, folder) = (paths.Home(assignment.Instance), paths.Staging(assignment.Instance, job));
         CopyStore.Delete(folder);
-        if (assignment.Spec.IsSeparatePart)
+        if (assignment.Spec.Kind == MemberKind.Database)
         {
             folder = $"{home}/{ReplicaFolders.Backup}";
             Array.ForEach(Directory.GetFileSystemEntries(folder), CopyStore.Delete);

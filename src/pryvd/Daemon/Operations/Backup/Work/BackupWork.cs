@@ -132,6 +132,10 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             backupRequest = backupRequest with { Tags = [.. backupRequest.Tags, version.Tag] };
         }
 
+        backupRequest = backupRequest with
+        {
+            Tags = [.. backupRequest.Tags, StoredBackup.ProjectTagOf(assignment.Spec.ProjectName)],
+        };
         if (await _copies.PrepareAsync(job, assignment, cancel) is { } copy)
         {
             if (BackupJob.ArchivesLog(context.Session.Store.Read().State, assignment))

@@ -6,6 +6,7 @@ using Pryvd.Backup;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations.Work;
 
@@ -65,6 +66,10 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         if (origin != assignment.Instance)
         {
             await new CloneWork(context).RemoveRuntimeFilesAsync(folder, cancel);
+            if (FindDatabase(assignment, origin) is { } database)
+            {
+                ReplicaHomes.RenameForClone(folder, database);
+            }
         }
 
         var error = await CheckAsync(assignment, origin, folder, cancel)
@@ -82,9 +87,13 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
     /// </summary>
     private static bool MayBeWrittenByContainer(Assignment assignment, InstanceId origin) =>
         (NamespaceName.IsQualified(origin.Component) && origin.Component.Contains('.'))
-        || assignment.Spec.Parts.Any(part =>
-            part.Folders.Values.Contains(ReplicaFolders.Backup, StringComparer.Ordinal)
-            && origin.Component.EndsWith($".{part.Name}", StringComparison.Ordinal)
+        || FindDatabase(assignment, origin) is not null;
+
+    /// <summary>Returns the part that gets the data of a database member, or null if the origin is no such member.</summary>
+    private static ComponentSpec? FindDatabase(Assignment assignment, InstanceId origin) =>
+        assignment.Spec.Parts.FirstOrDefault(part =>
+            ReplicaFolders.All.All(folder => part.Folders.ContainsKey(ReplicaFolders.MountOf(folder)))
+            && origin.Component == MemberNames.Create(MemberNames.ProjectOf(origin.Component), part.Name)
         );
 
     /// <summary>

@@ -3,7 +3,7 @@ using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Users;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations.Work;
 

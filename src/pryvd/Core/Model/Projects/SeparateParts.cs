@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using Pryvd.Model.Components;
+using Pryvd.Model.Postgres;
 
-namespace Pryvd.Model.Components;
+namespace Pryvd.Model.Projects;
 
 /// <summary>
 /// Gives a part with <c>replicas</c> instances of its own. A file lists all parts together. The stored spec has such a part, with
@@ -11,11 +13,13 @@ public static class SeparateParts
 {
     /// <summary>Returns the form in which the cluster stores a spec.</summary>
     public static ComponentSpec Split(ComponentTables running, ComponentSpec spec) =>
-        Split(spec, part => part.IsReplicated || FindStored(running, spec.Name, part.Name) is not null);
+        Split(spec, part =>
+            part.IsReplicated || FindStored(running, spec.Name, MemberNames.Create(spec.Name, part.Name)) is not null
+        );
 
     internal static ComponentSpec Split(ComponentSpec spec, Func<ComponentSpec, bool> isSeparate)
     {
-        var whole = Join(spec);
+        var whole = spec.WithAllParts();
         var separate = whole.Parts.Where(isSeparate).Select(part => Select(whole, [part])).ToList();
         if (separate.Count == 0)
         {
@@ -34,7 +38,7 @@ public static class SeparateParts
     }
 
     /// <summary>Returns the spec as a file describes it.</summary>
-    public static ComponentSpec Join(ComponentSpec spec) =>
+    public static ComponentSpec WithAllParts(this ComponentSpec spec) =>
         spec.Separate.Count == 0
             ? spec
             : WithParts(spec, [spec, .. spec.Separate]) with
@@ -43,19 +47,49 @@ public static class SeparateParts
                 Count = spec.Parts.Count == 0 ? Math.Max(1, spec.Count) : spec.Count,
             };
 
-    public static bool Has(ComponentSpec spec, string part) => spec.Separate.Any(item => item.Name == part);
+    /// <summary>Returns the services of a stored spec that run in database members.</summary>
+    public static IEnumerable<ComponentSpec> DatabaseParts(this ComponentSpec spec) =>
+        spec.Separate.Select(item => item.Parts[0]);
+
+    public static bool HasDatabase(this ComponentSpec spec, string part) => spec.Separate.Any(item => item.Name == part);
 
     /// <summary>
     /// Returns the generated components that hold data of the owner, including deleted ones that were not purged.
     /// </summary>
-    public static IEnumerable<ComponentSpec> StoredOf(ComponentTables running, string owner)
-    {
-        var prefix = SpreadParts.NameOf(owner, "");
-        return running
-            .Components.Keys.Union(running.Deleted.Keys)
-            .Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(name => FindStored(running, owner, name[prefix.Length..]))
+    public static IEnumerable<ComponentSpec> StoredOf(ComponentTables running, string owner) =>
+        running
+            .DerivedFrom(owner)
+            .Select(component => component.Spec)
+            .Where(spec => spec.Kind == MemberKind.Database)
+            .Concat(DeletedOf(running, owner));
+
+    internal static IEnumerable<ComponentSpec> DeletedOf(ComponentTables running, string owner) =>
+        running
+            .Deleted.Keys.Where(name => MemberNames.MayBelongTo(name, owner) && !running.Components.ContainsKey(name))
+            .Select(name => FindStored(running, owner, name))
             .OfType<ComponentSpec>();
+
+    /// <summary>
+    /// Returns a spec in which each database is an ordinary part. It keeps replica.sh, which replays the archived log.
+    /// </summary>
+    public static ComponentSpec ForClone(ComponentSpec spec)
+    {
+        if (spec.Kind == MemberKind.Database)
+        {
+            var hooks = spec.Hooks.Where(hook => hook.Key == HookNames.Delete);
+            return spec with { Owner = "", Replicas = 1, Hooks = hooks.ToImmutableSortedDictionary(StringComparer.Ordinal) };
+        }
+
+        if (!spec.HasDatabases)
+        {
+            return spec;
+        }
+
+        var whole = spec.WithAllParts();
+        var parts = whole.Parts.Select(part =>
+            spec.HasDatabase(part.Name) ? PostgresReplicas.ForClone(part, sharesHome: spec.Separate.Count > 1) : part
+        );
+        return whole with { Home = HomePolicy.Wait, Parts = [.. parts] };
     }
 
     /// <summary>
@@ -63,7 +97,7 @@ public static class SeparateParts
     /// its deleted owner.
     /// </summary>
     public static DeletedComponent? DeletionOf(ComponentTables running, string component) =>
-        running.Versions.ForComponent(component) is [.., { Spec: { IsSeparatePart: true } part }]
+        running.Versions.ForComponent(component) is [.., { Spec: { Kind: MemberKind.Database } part }]
         && running.Deleted.GetValueOrDefault(part.Owner) is { } owner
             ? owner
             : running.Deleted.GetValueOrDefault(component);
@@ -71,7 +105,7 @@ public static class SeparateParts
     /// <summary>Whether a separate part has yet to take its folders out of this instance's data folder.</summary>
     public static bool IsHandingOver(ComponentTables running, Assignment owner) =>
         owner.Spec.Separate.Any(item =>
-            SpreadParts.NameOf(owner.Spec.Name, item.Name) is var name
+            MemberNames.Create(owner.Spec.Name, item.Name) is var name
             && !running.Assignments.ForComponent(name).Any(copy => copy is { HomeMade: true, Role: not InstanceRole.Follower })
             && !running.OrphanedHomes.Keys.Any(instance => instance.Component == name)
         );
@@ -89,7 +123,7 @@ public static class SeparateParts
 
         var part = spec.PartProcesses.FirstOrDefault(process => process.Name == program.Owner.Part).Part;
         var needsUpdate = (program.IsRelease || ReleaseSteps.IsStep(program)) && program.Previous is not null;
-        return part?.After.Keys.FirstOrDefault(name => Has(spec, name) && !IsReady(SpreadParts.NameOf(spec.Name, name)));
+        return part?.After.Keys.FirstOrDefault(name => spec.HasDatabase(name) && !IsReady(MemberNames.Create(spec.Name, name)));
 
         bool IsReady(string component) =>
             state.Running.Assignments.ServingOf(new InstanceId(component, 0)) is { } primary
@@ -102,11 +136,10 @@ public static class SeparateParts
             );
     }
 
-    private static ComponentSpec? FindStored(ComponentTables running, string owner, string part)
+    private static ComponentSpec? FindStored(ComponentTables running, string owner, string name)
     {
-        var name = SpreadParts.NameOf(owner, part);
         var spec = running.Components.GetValueOrDefault(name)?.Spec ?? running.Versions.ForComponent(name).LastOrDefault()?.Spec;
-        return spec is { IsSeparatePart: true } && spec.Owner == owner ? spec : null;
+        return spec is { Kind: MemberKind.Database } && spec.Owner == owner ? spec : null;
     }
 
     private static ComponentSpec Select(ComponentSpec whole, List<ComponentSpec> parts)

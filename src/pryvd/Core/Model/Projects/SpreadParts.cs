@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
 
-namespace Pryvd.Model.Components;
+namespace Pryvd.Model.Projects;
 
 /// <summary>
 /// Runs one service of a component on several nodes (<see cref="ComponentSpec.Nodes"/>). The component's single instance still
@@ -16,8 +17,6 @@ public static class SpreadParts
         ILookup<string, Component>
     > _byOwner = [];
 
-    public static string NameOf(string owner, string part) => $"{owner}.{part}";
-
     /// <summary>
     /// Returns the specs of the generated components, such as 'shop.web', that run services on extra nodes. A clone has none,
     /// because it runs on one node only.
@@ -26,7 +25,7 @@ public static class SpreadParts
         owner
             .Parts.Where(part => part.Nodes > 1 && owner.Cloned is null)
             .Select(part => Derive(owner, part))
-            .Concat(owner.Separate.Select(item => PostgresReplicas.Derive(owner, item)));
+            .Concat(owner.Separate.Select(item => PostgresReplicas.Derive(owner, item) with { Owner = owner.Name }));
 
     public static ComponentSpec Derive(ComponentSpec owner, ComponentSpec part)
     {
@@ -34,7 +33,7 @@ public static class SpreadParts
         var copy = part with { Nodes = 1, Address = "", After = new SortedDictionary<string, PartStage>(StringComparer.Ordinal) };
         return new ComponentSpec
         {
-            Name = NameOf(owner.Name, part.Name),
+            Name = MemberNames.Create(owner.Name, part.Name),
             Owner = owner.Name,
             Count = owner.Count * (part.Nodes - 1),
             Command = [],
@@ -62,20 +61,6 @@ public static class SpreadParts
         _byOwner.GetValue(running.Components, all =>
             all.Values.Where(item => item.Spec.Owner.Length > 0).ToLookup(item => item.Spec.Owner, StringComparer.Ordinal)
         )[owner];
-
-    /// <summary>
-    /// Returns a component plus the helper components that were generated to run some of its programs on additional nodes.
-    /// Operators see them all as one component.
-    /// </summary>
-    public static IEnumerable<Component> WithDerived(this ComponentTables running, Component owner) =>
-        running.DerivedFrom(owner.Name).Prepend(owner);
-
-    /// <summary>
-    /// For a generated component such as 'shop.web', returns the component it was generated from ('shop'). Other names are
-    /// returned unchanged.
-    /// </summary>
-    public static string OwnerOrSelf(this ComponentTables running, string component) =>
-        running.Components.GetValueOrDefault(component)?.Spec.Owner is { Length: > 0 } owner ? owner : component;
 
     /// <summary>
     /// Removes the fixed port number from the extra copies of a service that run on other nodes. Only the original instance uses

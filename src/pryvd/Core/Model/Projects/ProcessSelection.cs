@@ -1,6 +1,7 @@
+using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 
-namespace Pryvd.Model.Components;
+namespace Pryvd.Model.Projects;
 
 /// <summary>
 /// Resolves a name such as <c>wiki</c>, <c>wiki/0</c>, <c>wiki/db</c> or <c>wiki/0/db</c> to a single instance or to one of its
@@ -19,40 +20,33 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
 
     public static ProcessSelection Resolve(ComponentTables running, string text)
     {
-        var segments = text.Split('/');
-        var (isInstanceId, part) = InstanceId.TryParseWithPart(text, out var id)
-            ? (true, id.Part)
-            : (false, segments.Length == 2 ? segments[1] : "");
-        if (!isInstanceId && segments.Length > 2)
+        var (name, instance, part) = Target.Parse(text);
+        if (part.Contains('/', StringComparison.Ordinal))
         {
             return Unknown(
                 $"'{Clip.To(text, Names.MaxName)}' is not a valid instance name; use a form such as wiki, wiki/0, wiki/db or wiki/0/db."
             );
         }
 
-        if (!running.Components.ContainsKey(segments[0]))
+        if (!running.Components.TryGetValue(name, out var component))
         {
-            return Unknown(UnknownComponentMessage(running, segments[0]));
+            return Unknown(UnknownComponentMessage(running, name));
         }
 
-        var spec = running.Components[segments[0]].Spec;
-        if (
-            spec.Separate.FirstOrDefault(item =>
-                item.Name == part || (part.Length == 0 && spec is { Parts: [], Separate: [_] })
-            ) is
-            { } separate
-        )
+        var databases = component.Spec.DatabaseParts().ToList();
+        var isOnlyService = part.Length == 0 && component.Spec.Parts.Count == 0 && databases.Count == 1;
+        if (databases.Find(item => isOnlyService || item.Name == part) is { } database)
         {
-            return Resolve(running, SpreadParts.NameOf(spec.Name, separate.Name));
+            return Resolve(running, MemberNames.Create(name, database.Name));
         }
 
-        var instances = (isInstanceId ? [running.Assignments.Find(id.Parent)] : ServingOf(running, segments[0]))
+        var instances = (instance is { } id ? [running.Assignments.Find(id)] : ServingOf(running, name))
             .OfType<Assignment>()
             .ToList();
         if (instances.Count == 0)
         {
             return Unknown(
-                $"{(isInstanceId ? id.Parent : $"Component {segments[0]}")} is not placed on any node; 'pryvd component explain {segments[0]}' shows why."
+                $"{instance?.ToString() ?? $"Component {name}"} is not placed on any node; 'pryvd component explain {name}' shows why."
             );
         }
 
@@ -62,8 +56,8 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
             [var found] => new ProcessSelection(found, ""),
             [] => Unknown(
                 processes.TrueForAll(process => process.Part.Length == 0)
-                    ? $"{segments[0]} has no parts; omit '/{part}'."
-                    : $"{segments[0]} has no part {part}; the valid names are {Choices(processes)}."
+                    ? $"{name} has no parts; omit '/{part}'."
+                    : $"{name} has no part {part}; the valid names are {Choices(processes)}."
             ),
             var several => new ProcessSelection(null, $"{text} is ambiguous; specify one of {Choices(several)}."),
         };

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Pryvd.Model;
 
 namespace Pryvd.Specs.Compose;
 
@@ -13,11 +14,35 @@ namespace Pryvd.Specs.Compose;
 /// folder.</param>
 public sealed partial record ProjectRecord(string Machine, string Folder, IReadOnlyDictionary<string, RecordedFolder> Sources)
 {
+    /// <summary>The variable in the scope of the project that stores the record.</summary>
+    public const string Key = "compose.project";
+
     public static readonly ProjectRecord None = new("", "", new Dictionary<string, RecordedFolder>());
+
+    /// <summary>
+    /// The keys of the secrets that were stored from the project's files. Only these are deleted when they have been replaced.
+    /// Null in a record from before 0.7.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Secrets { get; init; }
 
     /// <exception cref="JsonException">The text is not a record.</exception>
     public static ProjectRecord Parse(string json) =>
         JsonSerializer.Deserialize(json, ProjectRecordFormat.Default.ProjectRecord) ?? throw new JsonException("it is null");
+
+    /// <summary>Returns the stored record of a project, or null if there is none that can be read.</summary>
+    public static ProjectRecord? Find(ClusterState state, string project)
+    {
+        try
+        {
+            return state.Vars.Find(new VarName(VarScope.ForComponent(project), Key)) is { } stored ? Parse(stored.Json) : null;
+        }
+        catch (JsonException)
+        {
+            // The import reports a damaged record, because it needs the names of the folders.
+            return null;
+        }
+    }
 
     public string ToJson() => JsonSerializer.Serialize(this, ProjectRecordFormat.Default.ProjectRecord);
 
@@ -50,22 +75,4 @@ public sealed record RecordedFolder(string Name)
 
     /// <summary>The number of local files that were last copied into the folder.</summary>
     public int Files { get; init; }
-}
-
-/// <summary>A summary of a local folder or file.</summary>
-/// <param name="Files">The number of files and links.</param>
-public sealed record LocalContent(int Files)
-{
-    public bool HasLinks { get; init; }
-
-    /// <summary>
-    /// The reason why the file or folder cannot be sent to the nodes, such as "is larger than 2 GiB". Empty if it can be sent.
-    /// </summary>
-    public string Obstacle { get; init; } = "";
-
-    /// <summary>A file whose name suggests a private key or passwords; empty if there is none.</summary>
-    public string SecretFile { get; init; } = "";
-
-    /// <summary>A file that identifies the folder as a database server's data directory; empty if there is none.</summary>
-    public string DatabaseFile { get; init; } = "";
 }

@@ -1,6 +1,6 @@
 using Pryvd.Model.Components;
 
-namespace Pryvd.Model.Users;
+namespace Pryvd.Model.Projects;
 
 /// <summary>
 /// Users belong to an instance such as <c>shop/0</c>, but <see cref="SeparateParts"/> and clones store their data too.
@@ -11,8 +11,8 @@ public static class UserStorage
     public static InstanceId HomeOf(ClusterState state, InstanceId instance)
     {
         var origin = Clones.OriginOf(state, instance).First;
-        return state.Running.Components.GetValueOrDefault(origin.Component)?.Spec is { IsSeparatePart: true } part
-            ? new InstanceId(part.Owner, 0)
+        return state.Running.Components.GetValueOrDefault(origin.Component)?.Spec is { Kind: MemberKind.Database } part
+            ? new InstanceId(part.ProjectName, 0)
             : origin;
     }
 
@@ -20,14 +20,14 @@ public static class UserStorage
     public static IEnumerable<InstanceId> InstancesOf(ClusterState state, InstanceId home) =>
         SeparateParts.StoredOf(state.Running, home.Component).Select(part => new InstanceId(part.Name, 0)).Prepend(home);
 
-    public static bool HasDeleteHook(ComponentSpec spec) => SeparateParts.Join(spec).Hooks.ContainsKey(HookNames.Delete);
+    public static bool HasDeleteHook(ComponentSpec spec) => spec.WithAllParts().Hooks.ContainsKey(HookNames.Delete);
 
     /// <summary>Returns the instance in which the 'delete' hook runs for the users of a home.</summary>
     public static InstanceId DeletesIn(ClusterState state, InstanceId home)
     {
         var separate = state.Running.Components.GetValueOrDefault(home.Component)?.Spec.Separate ?? [];
         return home.Ordinal == 0 && separate.FirstOrDefault(item => item.Hooks.ContainsKey(HookNames.Delete)) is { } part
-            ? new InstanceId(SpreadParts.NameOf(home.Component, part.Name), 0)
+            ? new InstanceId(MemberNames.Create(home.Component, part.Name), 0)
             : home;
     }
 

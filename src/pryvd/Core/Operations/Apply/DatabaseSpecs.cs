@@ -1,26 +1,23 @@
-using System.Security.Cryptography;
-using Google.Protobuf;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
+using Pryvd.Specs.Compose;
 using ImageConfig = Pryv.V1.ImageConfig;
-using VarWrite = Pryv.Internal.V1.VarWrite;
 
-namespace Pryvd.Api;
+namespace Pryvd.Operations;
 
 /// <summary>Checks and completes the databases of a spec, with what only the request knows about their images.</summary>
-internal sealed class DatabaseRequests(ClusterState state, IEnumerable<Pryv.V1.ComponentFile> files)
+internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.ComponentFile> files)
 {
-    private const int PasswordLength = 48;
-
     /// <summary>Returns the spec in its stored form.</summary>
     /// <exception cref="Grpc.Core.RpcException">An image cannot be replicated, or cannot read the existing data.</exception>
     public ComponentSpec Complete(ComponentSpec spec, bool isCompose)
     {
         var current = state.Running.Components.GetValueOrDefault(spec.Name);
-        var before = current is null ? [] : SeparateParts.Join(current.Spec).ProcessSpecs;
+        var before = current is null ? [] : current.Spec.WithAllParts().ProcessSpecs;
         if (CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is null)
         {
             spec =
@@ -34,7 +31,7 @@ internal sealed class DatabaseRequests(ClusterState state, IEnumerable<Pryv.V1.C
 
         RequireSameMajor(spec, current);
         spec = SeparateParts.Split(state.Running, spec);
-        foreach (var part in spec.Separate.Select(item => item.Parts[0]).Where(IsResolved))
+        foreach (var part in spec.DatabaseParts().Where(IsResolved))
         {
             if (PostgresImage.FindObstacle(part, ConfigOf(part)) is { } obstacle)
             {
@@ -44,25 +41,13 @@ internal sealed class DatabaseRequests(ClusterState state, IEnumerable<Pryv.V1.C
 
         var mayStartAnywhere =
             isCompose
-            && spec is { Home: not HomePolicy.Wait, Parts.Count: > 0, Separate.Count: > 0, StaysIn: "" }
-            && spec.Separate.All(item => item.Parts[0].IsReplicated)
+            && spec is { Home: not HomePolicy.Wait, Parts.Count: > 0, HasDatabases: true, StaysIn: "" }
+            && spec.DatabaseParts().All(part => part.IsReplicated)
             && !state.Running.OrphanedHomes.ContainsKey(new InstanceId(spec.Name, 0))
-            && spec.Parts.All(part => part.IsCache || !KeepsData(part));
+            && spec.Parts.All(part => part.IsCache || !KeepsData(part))
+            && !HasUnusedVolumes(current?.Spec, spec);
         return mayStartAnywhere ? spec with { Home = HomePolicy.Anywhere, StandbyMs = null, StandbyAfterMs = null } : spec;
     }
-
-    /// <summary>Returns a new replication password, not yet sealed, for each project that needs one.</summary>
-    public static IEnumerable<VarWrite> NewPasswords(ClusterState state, IEnumerable<ComponentSpec> specs) =>
-        from spec in specs
-        let scope = VarScope.ForComponent(spec.Name)
-        where spec.Separate.Count > 0 && state.Vars.Find(new VarName(scope, PostgresReplicas.PasswordKey)) is null
-        select new VarWrite
-        {
-            Scope = $"{scope}",
-            Key = PostgresReplicas.PasswordKey,
-            Json = ByteString.CopyFromUtf8($"\"{RandomNumberGenerator.GetHexString(PasswordLength)}\""),
-            IfVersion = 0,
-        };
 
     /// <summary>The command line validates a file with placeholders before it builds or pulls the images.</summary>
     private static bool IsResolved(ComponentSpec part) =>
@@ -76,6 +61,25 @@ internal sealed class DatabaseRequests(ClusterState state, IEnumerable<Pryv.V1.C
 
     private bool KeepsData(ComponentSpec part) =>
         part.Image is not { Data.Count: 0 } || StandIns.WritesData(part) || ConfigOf(part) is not { Volumes.Count: 0 };
+
+    /// <summary>
+    /// Whether the data folder has volumes that no service mounts any more. The folder must then keep moving with its instance,
+    /// because a later version may mount them again.
+    /// </summary>
+    private bool HasUnusedVolumes(ComponentSpec? current, ComponentSpec next)
+    {
+        if (current is not { KeepsData: true })
+        {
+            return false;
+        }
+
+        var recorded = ProjectRecord.Find(state, next.Name)?.Sources.Values.Where(folder => folder.IsWritten) ?? [];
+        var written = current.Parts.Where(DataSet.WritesFiles).SelectMany(part => part.Folders.Values);
+        var mounted = next.WithAllParts().Parts.SelectMany(part => part.Folders.Values);
+        return recorded.Select(folder => folder.Name).Concat(written).Select(VolumeOf).Except(mounted.Select(VolumeOf)).Any();
+
+        static string VolumeOf(string folder) => folder.Split('/')[0];
+    }
 
     private ComponentSpec WithMajor(ComponentSpec process, IReadOnlyList<ComponentSpec> before) =>
         ConfigOf(process) is { } config
@@ -93,9 +97,8 @@ internal sealed class DatabaseRequests(ClusterState state, IEnumerable<Pryv.V1.C
             .Where(item => current is { Stopped: false } && item is { HomeMade: true, Spec.KeepsData: true })
             .Where(item => state.Running.StatusOf(item)?.State is not (InstanceState.CrashLoop or InstanceState.Backoff))
             .Select(item => item.Spec);
-        foreach (
-            var old in working.Concat(SeparateParts.StoredOf(state.Running, spec.Name)).SelectMany(item => item.ProcessSpecs)
-        )
+        var databases = Project.Find(state.Running, spec.Name)?.Databases ?? [];
+        foreach (var old in working.Concat(databases.Select(member => member.Spec)).SelectMany(item => item.ProcessSpecs))
         {
             if (spec.ProcessSpecs.FirstOrDefault(process => PostgresImage.IsMajorChange(old, process)) is not { } now)
             {

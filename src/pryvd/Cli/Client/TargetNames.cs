@@ -1,0 +1,57 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Asks the daemon which instances a name such as <c>shop</c> or <c>shop/db</c> stands for.</summary>
+internal static class TargetNames
+{
+    /// <summary>Returns the one instance of a project or a service. The id of an instance is returned unchanged.</summary>
+    /// <exception cref="CliException">The name stands for no instance, or for several.</exception>
+    public static async Task<string> InstanceAsync(Call call, string name, ReadMode? mode = null) =>
+        (await ResolveAsync(call, name, mode)).Instances switch
+        {
+            [var only] => only,
+            [] => throw new CliException(ExitCode.NotFound, $"{Visible.Sanitize(name)} has no instances."),
+            var several => throw CliException.Usage(
+                $"{Visible.Sanitize(name)} has several instances: {Lines.Names([.. several])}.",
+                "name one of them"
+            ),
+        };
+
+    /// <summary>
+    /// Replaces the name of a service with that of the instance that runs it, or of the component if there are several. For
+    /// commands that accept both.
+    /// </summary>
+    public static async Task<string> WithoutServiceAsync(Call call, string name, ReadMode? mode = null)
+    {
+        if (!name.Contains('/', StringComparison.Ordinal))
+        {
+            return name;
+        }
+
+        return (await ResolveAsync(call, name, mode)).Instances is [var only] ? only : name.Split('/')[0];
+    }
+
+    public static async Task<ResolveTargetReply> ResolveAsync(Call call, string name, ReadMode? mode = null)
+    {
+        var unchanged = new ResolveTargetReply { Instances = { name }, Data = { name } };
+        if (InstanceId.TryParse(name, out _))
+        {
+            return unchanged;
+        }
+
+        try
+        {
+            var request = new ResolveTargetRequest { Name = name, Mode = mode };
+            return await call.Read(options => call.Daemon.Components.ResolveTargetAsync(request, options));
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
+        {
+            // Until 0.8: a daemon of 0.6 resolves no names.
+            return unchanged;
+        }
+    }
+}

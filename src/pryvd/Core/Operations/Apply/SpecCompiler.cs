@@ -1,0 +1,125 @@
+using Pryv.V1;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
+using Pryvd.Rpc;
+using Pryvd.Specs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// The one way from the files of a request to the specs that the cluster stores. The result depends only on the files and the
+/// state, so a plan, an apply, a rehearsal and the simulator all get the same specs.
+/// </summary>
+internal static class SpecCompiler
+{
+    /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
+    public static IReadOnlyList<ComponentSpec> Compile(
+        ClusterState state,
+        IEnumerable<ComponentFile> files,
+        FormerVersion? previous,
+        string space = ""
+    )
+    {
+        space = RequestNames.Namespace(space);
+        if (previous is null)
+        {
+            return CompileFiles(state, [.. files], space);
+        }
+
+        var name = RequestNames.Component(space, previous.Component);
+        return state.Running.Versions.Find(name, previous.Version) is { } retained
+            ? [SeparateParts.Split(state.Running, InNamespace(state, space, retained.Spec))]
+            : throw Errors.NotFound(
+                $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
+            );
+    }
+
+    /// <summary>Parses the files into specs.</summary>
+    /// <exception cref="Grpc.Core.RpcException">Invalid argument, with one error per line as file:line:column:
+    /// message.</exception>
+    private static IReadOnlyList<ComponentSpec> CompileFiles(ClusterState state, List<ComponentFile> files, string space)
+    {
+        var programs = state
+            .Running.Components.Values.Where(component => NamespaceName.OfComponent(component.Name) == space)
+            .SelectMany(component => component.Spec.ProcessSpecs)
+            .ToList();
+        var known = programs
+            .Where(program => program.Artifact is not null)
+            .DistinctBy(program => program.Artifact!.Sha256)
+            .ToDictionary(
+                program => program.Artifact!.Sha256,
+                program => new ArtifactInfo(program.Artifact!.Sha256, program.Artifact.Size, program.Image?.Id ?? ""),
+                StringComparer.Ordinal
+            );
+        foreach (var bundle in programs.SelectMany(program => program.Bundles))
+        {
+            known.TryAdd(bundle.Sha256, new ArtifactInfo(bundle.Sha256, bundle.Size));
+        }
+
+        var (specs, faults) = Read(files);
+        if (faults.Count > 0)
+        {
+            throw Errors.Invalid(string.Join('\n', faults));
+        }
+
+        specs = [.. specs.Select(spec => InNamespace(state, space, spec))];
+        var compose = files.FindAll(file => file.FromCompose);
+        var converted = compose.Count == files.Count ? specs : Read(compose).Specs;
+        var projects = converted.Select(spec => RequestNames.Component(space, spec.Name)).ToList();
+        var databases = new DatabaseSpecs(state, files);
+        return
+        [
+            .. specs
+                .Select(spec => projects.Contains(spec.Name) ? WithComposeDefaults(state, spec) : spec)
+                .Select(spec => databases.Complete(spec, projects.Contains(spec.Name))),
+        ];
+
+        (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IEnumerable<ComponentFile> some) =>
+            SpecFiles.Read([.. some.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
+    }
+
+    private static ComponentSpec InNamespace(ClusterState state, string space, ComponentSpec spec)
+    {
+        RequestNames.Component(space, spec.Name);
+        if (space == NamespaceName.Default)
+        {
+            return spec;
+        }
+
+        var setting = state.Settings.Namespaces.GetValueOrDefault(space)
+            ?? throw Errors.NotFound(NamespaceSetting.DescribeMissing(space));
+        var adapted = NamespaceSpecs.Adapt(setting, spec);
+        return SpecRules.Validate(adapted) is [var error, ..]
+            ? throw Errors.Invalid($"{spec.Name} is not valid in the namespace {space}: {error.Message}.")
+            : adapted;
+    }
+
+    private static ComponentSpec WithComposeDefaults(ClusterState state, ComponentSpec spec)
+    {
+        var stored = state.Running.Components.GetValueOrDefault(spec.Name)?.Spec;
+        var current = stored?.WithAllParts();
+        var routed = ComposeRouting.WithDefaults(spec, stored);
+        return ImageChecks.WithoutHarmful(UpdateOrders.WithComposeDefaults(routed, current), current);
+    }
+
+    private static SpecFile ToSpecFile(ComponentFile file) =>
+        new(
+            Clip.To(file.Name, 256),
+            file.Yaml,
+            file.Artifacts.ToDictionary(
+                item => item.Key,
+                item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal)
+                {
+                    HealthCheck = item.Value.HealthCheck,
+                },
+                StringComparer.Ordinal
+            )
+        )
+        {
+            Templates = file.Templates,
+            InheritsImageChecks = file.FromCompose,
+        };
+}

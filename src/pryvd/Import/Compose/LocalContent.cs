@@ -1,0 +1,19 @@
+namespace Pryvd.Specs.Compose;
+
+/// <summary>A summary of a local folder or file.</summary>
+/// <param name="Files">The number of files and links.</param>
+public sealed record LocalContent(int Files)
+{
+    public bool HasLinks { get; init; }
+
+    /// <summary>
+    /// The reason why the file or folder cannot be sent to the nodes, such as "is larger than 2 GiB". Empty if it can be sent.
+    /// </summary>
+    public string Obstacle { get; init; } = "";
+
+    /// <summary>A file whose name suggests a private key or passwords; empty if there is none.</summary>
+    public string SecretFile { get; init; } = "";
+
+    /// <summary>A file that identifies the folder as a database server's data directory; empty if there is none.</summary>
+    public string DatabaseFile { get; init; } = "";
+}

@@ -1,0 +1,125 @@
+using System.Globalization;
+using Pryv.Internal.V1;
+using Pryvd.Model.Networking;
+using Pryvd.Operations;
+using Pryvd.Planning;
+using Pryvd.Specs;
+using Xunit.Abstractions;
+
+namespace Simulation.Components;
+
+/// <summary>H3: a project with replicated PostgreSQL, applied from its file, loses no acknowledged commit.</summary>
+public sealed class ProjectDatabaseTests(ITestOutputHelper output)
+{
+    private const string File = """
+        component: shop
+        home: move
+        parts:
+          db: { image: "postgres:17", data: { pgdata: /var/lib/postgresql/data }, replicas: 3 }
+          web: { image: web, cache: true, after: { db: healthy } }
+        """;
+
+    [Fact]
+    [Trait("Length", "Slow")]
+    public void A_project_keeps_every_acknowledged_commit_through_failovers()
+    {
+        var only = Number("SIM_COMPONENT_SEED");
+        var (first, seeds) = only is { } seed ? (seed, 1) : (1, Number("SIM_COMPONENT_SEEDS") ?? 12);
+        var promotions = Enumerable.Range(first, seeds).Sum(Run);
+
+        output.WriteLine($"{seeds} seeds, {promotions} promotions");
+        Assert.True(only is not null || promotions >= seeds, $"only {promotions} promotions");
+    }
+
+    private static int? Number(string variable) =>
+        Environment.GetEnvironmentVariable(variable) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+
+    /// <returns>The number of promotions.</returns>
+    private static int Run(int seed)
+    {
+        var run = new ComponentRun((ulong)seed, 3 + (seed % 3), drift: 0.02, isCalm: true);
+        var database = run.Database = new SimDatabase(run, "shop.db");
+        try
+        {
+            Deploy(run);
+            run.Advance(20_000 + run.Next(500));
+            var first = run.Nodes.Single(node => node.Primaries.Any());
+            first.CutPower();
+            run.Advance(10_000);
+            SimulationException.Require(database.Promotions == 1, "no follower took over within 10 s");
+            first.Start();
+            run.Advance(run.Next(15_000));
+            for (var round = 0; round < 4; round++)
+            {
+                CutPower(run);
+            }
+
+            run.Advance(30_000);
+            var acknowledged = database.Acknowledged;
+            run.Advance(1_000);
+            SimulationException.Require(database.Acknowledged > acknowledged, "the database acknowledges no commits");
+            var running = run.State.Newest.Running;
+            SimulationException.Require(running.Assignments.All.Count(running.IsServing) == 4, "not all instances are healthy");
+            return database.Promotions;
+        }
+        catch (Exception failure)
+        {
+            throw new SimulationException(
+                $"{failure.Message}\nAgain: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(60))}",
+                failure
+            );
+        }
+    }
+
+    private static void Deploy(ComponentRun run)
+    {
+        run.RaiseVersion();
+        var network = new SetNetwork
+        {
+            Enabled = true,
+            Range = "10.200.0.0/16",
+            Port = PrivateNetwork.DefaultPort,
+            Mtu = PrivateNetwork.DefaultMtu,
+        };
+        run.Commit(new CommandEnvelope { SetNetwork = network });
+        var file = new Pryv.V1.ComponentFile
+        {
+            Name = "shop.yaml",
+            Yaml = File,
+            FromCompose = true,
+        };
+        foreach (var image in SpecFiles.Contents(File).Select(content => content.Name))
+        {
+            var hash = ReplacedSecrets.HashOf(image);
+            file.Artifacts[image] = new Pryv.V1.ArtifactContent
+            {
+                Sha256 = hash,
+                Size = 1,
+                ImageId = $"sha256:{hash}",
+            };
+        }
+
+        run.Put(SpecCompiler.Compile(run.State.Newest, [file], previous: null).Single());
+    }
+
+    /// <summary>The primary's machine loses power, sometimes shortly before or after others. They return in any order.</summary>
+    private static void CutPower(ComponentRun run)
+    {
+        var victims = run.Nodes.Where(node => node.Primaries.Any() || run.Next(5) == 0).OrderBy(_ => run.Next(100)).ToList();
+        foreach (var node in victims)
+        {
+            run.Log($"n{node.Number} loses its power");
+            node.CutPower();
+            run.Advance(run.Next(2_000));
+        }
+
+        foreach (var node in victims.OrderBy(_ => run.Next(100)).ToList())
+        {
+            run.Advance(3_000 + run.Next(12_000));
+            run.Log($"n{node.Number} is back");
+            node.Start();
+        }
+
+        run.Advance(run.Next(15_000));
+    }
+}
