@@ -55,6 +55,22 @@ public sealed class WriteBehindTests : IDisposable
         Assert.Equal(store.Digest, store.RecomputeDigest());
     }
 
+    [Fact]
+    public void Many_small_transactions_keep_the_write_ahead_log_near_its_limit()
+    {
+        const int limit = 1 << 20;
+        using var store = StateStore.Open(folder.Path, Slow with { CheckpointBytes = limit });
+        var sizes = new List<long>();
+        foreach (var entry in RandomLog.Generate(seed: 6, 300))
+        {
+            store.ApplyBatch([entry]);
+            store.Flush();
+            sizes.Add(new DirectoryInfo(folder.Path).GetFiles("state-*.db-wal").Sum(file => file.Length));
+        }
+
+        Assert.InRange(sizes.Max(), limit, limit * 5 / 4);
+    }
+
     [Theory]
     [InlineData(4)]
     [InlineData(5)]

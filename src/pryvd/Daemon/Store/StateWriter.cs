@@ -29,6 +29,9 @@ internal sealed class StateWriter : IDisposable
         _commit = _writer.Prepare("COMMIT");
         _writeApplied = AppliedRow.PrepareWrite(_writer);
         _checkpointAt = _options.CheckpointBytes;
+
+        // The first write after a checkpoint then truncates the file, so that its size tells when the next checkpoint is due.
+        _writer.Execute(FormattableString.Invariant($"PRAGMA journal_size_limit = {_options.CheckpointBytes}"));
     }
 
     /// <summary>The digest of the rows on disk.</summary>
@@ -122,7 +125,6 @@ internal sealed class StateWriter : IDisposable
             _checkpointer.Checkpoint(raw.SQLITE_CHECKPOINT_PASSIVE);
             lock (_gate)
             {
-                _checkpointAt = _rows.Bytes + _options.CheckpointBytes;
                 if (_checkpointer.Checkpoint(raw.SQLITE_CHECKPOINT_FULL))
                 {
                     Checkpointed = _applied.StoreProgress.Position.Index;
@@ -155,9 +157,16 @@ internal sealed class StateWriter : IDisposable
     /// </summary>
     private void BoundJournal()
     {
-        if (_rows.Bytes > _checkpointAt)
+        // A small transaction writes whole pages, so the file can be a hundred times larger than its rows.
+        var bytes = new FileInfo($"{_writer.Path}-wal").Length;
+        if (bytes <= _options.CheckpointBytes)
+        {
+            _checkpointAt = _options.CheckpointBytes;
+        }
+        else if (bytes > _checkpointAt)
         {
             Checkpoint();
+            _checkpointAt = bytes + (_options.CheckpointBytes / 4);
         }
     }
 }

@@ -12,7 +12,7 @@ public sealed record StoreOptions
     public long ReplyRetentionEntries { get; init; } = Limits.ReplyRetentionEntries;
 
     /// <summary>
-    /// The write-ahead log is checkpointed after this many bytes of rows have been written, which limits its size.
+    /// The write-ahead log is checkpointed when its file exceeds this size, and is then truncated to it.
     /// </summary>
     public long CheckpointBytes { get; init; } = 64L << 20;
 

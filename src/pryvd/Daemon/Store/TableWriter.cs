@@ -50,9 +50,6 @@ internal sealed class RowWriter(Database database)
 {
     private readonly TableWriter[] _tables = [.. Tables.All.Select(table => new TableWriter(database, table))];
 
-    /// <summary>Approximate number of row bytes written so far.</summary>
-    public long Bytes { get; private set; }
-
     /// <summary>Writes the changes and returns the resulting digest.</summary>
     public MultisetHash Write(PendingRows rows, MultisetHash digest)
     {
@@ -61,7 +58,6 @@ internal sealed class RowWriter(Database database)
             digest = _tables[table.Number].Write(rows.ForTable(table), digest);
         }
 
-        Bytes += rows.Bytes;
         return digest;
     }
 }
