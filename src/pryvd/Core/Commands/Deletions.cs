@@ -15,8 +15,8 @@ namespace Pryvd.Commands;
 internal static class Deletions
 {
     /// <summary>
-    /// While a deleted component's data is being kept, the leader writes to the Raft log at least this often. A longer gap in the
-    /// log then shows that the cluster was down.
+    /// The leader writes to the Raft log at least this often. A longer gap in the log then
+    /// shows that the cluster was down.
     /// </summary>
     public const long WriteIntervalMs = MsPerHour;
 

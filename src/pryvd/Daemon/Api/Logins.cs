@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Pryvd.Health;
 using Pryvd.Membership;
 using Pryvd.Model;
 
@@ -53,6 +54,15 @@ internal sealed class Logins(NodeHost host)
         {
             return Unauthenticated(
                 $"The credential {grant.Name} expired at {DateTimeOffset.FromUnixTimeMilliseconds(current.ExpiresMs):u}."
+            );
+        }
+
+        // After days without power, the cluster time stays in the past for an hour, in case the clocks are wrong.
+        var clock = host.Clock.GetUtcNow();
+        if (clock - session.Time.Now > ClusterTime.Leap && !current.IsActive(clock.ToUnixTimeMilliseconds()))
+        {
+            return Unauthenticated(
+                $"The credential {grant.Name} has expired according to this node's clock, which shows {clock:u}."
             );
         }
 

@@ -121,7 +121,7 @@ internal sealed class LeaderDuties(
         await TryAsync("promotion", () => _promotion.RunAsync(state));
         await TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
         await TryAsync("expired namespaces", DeleteExpiredNamespacesAsync);
-        await TryAsync("expired deleted components", () => PurgeAsync(state));
+        await TryAsync("the time and expired deleted components", () => PassTimeAsync(state));
         await TryAsync("starting scheduled backups", () => _backupScheduler.RunAsync(state));
         await TryAsync("the HTTPS components", () => _frontDoor.RunAsync(state));
         await TryAsync("pruning the records of removed users", () => _tombstonePruner.RunAsync(state));
@@ -425,18 +425,14 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Permanently removes deleted components whose retention period has expired, unless they were restored. Downtime must not
-    /// count towards that period. So after a long time without commands, this first writes a command with the current time, which
-    /// postpones the expiry.
+    /// Records the time if that is due, and otherwise removes deleted components whose retention period has expired. The order
+    /// matters: downtime must not count towards that period, and the first command after it postpones the expiry.
     /// </summary>
-    private async Task PurgeAsync(ClusterState state)
+    private async Task PassTimeAsync(ClusterState state)
     {
-        if (
-            session.Time.NowMs - state.TimeMs >= Deletions.WriteIntervalMs
-            && state.Running.Deleted.Values.Any(item => item.ExpiresMs > 0)
-        )
+        if (TimeRecords.IsDue(state, session.Time.NowMs))
         {
-            await ProposeAsync("deleted components are waiting to expire", e => e.PassTime = new PassTime());
+            await ProposeAsync("the cluster's time has advanced", e => e.PassTime = new PassTime());
             return;
         }
 
