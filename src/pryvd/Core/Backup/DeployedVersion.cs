@@ -1,6 +1,6 @@
-using Pryvd.Model.Projects;
 using System.Globalization;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Backup;
 

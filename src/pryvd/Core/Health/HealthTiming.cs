@@ -66,6 +66,19 @@ public sealed record HealthTiming
     /// <param name="previous">The previous, longer value of the timeout if it may still apply, otherwise zero.</param>
     public static HealthTiming From(TimeSpan deadTimeout, TimeSpan previous = default) => new(deadTimeout, previous);
 
+    /// <summary>
+    /// Returns the shortest dead timeout whose leases outlast an election. A lease can be a report interval old when the leader
+    /// fails, an election takes up to twice its timeout, and the next report follows within another interval.
+    /// </summary>
+    public static long MinDeadTimeoutMs(long electionMs) => Math.Min(5 * electionMs, SettingRule.DeadTimeoutMs.Maximum);
+
+    /// <summary>Returns the warning for timers with which every loss of the leader ends the leases, or null.</summary>
+    public static string? FindConflict(long electionMs, long deadTimeoutMs) =>
+        deadTimeoutMs >= MinDeadTimeoutMs(electionMs)
+            ? null
+            : $"With an election timeout of {electionMs} ms, leases can expire during an election, which stops instances on healthy "
+                + $"nodes. 'pryvd var set {SettingRule.DeadTimeoutMs.Key}={MinDeadTimeoutMs(electionMs)}' prevents that, and delays failovers.";
+
     /// <summary>Returns the longest lease that has expired on every clock when a failover delay has passed.</summary>
     public static TimeSpan LeaseWithin(TimeSpan delay) => LeaseShareOf(delay < MaxLeasedDelay ? delay : MaxLeasedDelay);
 

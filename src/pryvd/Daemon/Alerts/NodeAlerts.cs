@@ -34,7 +34,7 @@ internal static class NodeAlerts
         return QuorumNotices(reply)
             .Select(notice => notice with { SinceMs = leaderLostMs })
             .Concat(VoterNotices(node.Configuration, cluster))
-            .Concat(LocalNotices(reply))
+            .Concat(LocalNotices(reply, cluster.Settings))
             .Concat(
                 // Skip the cluster's notice about this node's own internal errors. A more detailed local notice is added below.
                 FromState(cluster, nowMs, downtime).Where(notice => notice.Subject != $"fault/{reply.Node}")
@@ -158,16 +158,18 @@ internal static class NodeAlerts
         }
     }
 
-    private static IEnumerable<Notice> LocalNotices(StatusReply reply)
+    private static IEnumerable<Notice> LocalNotices(StatusReply reply, Settings settings)
     {
         if (reply.Timing.RecommendedElectionMinMs > reply.Timing.ElectionMinMs)
         {
+            var deadMs = Health.HealthTiming.MinDeadTimeoutMs(reply.Timing.RecommendedElectionMinMs);
+            var leases = deadMs > settings.DeadTimeoutMs ? $" {SettingRule.DeadTimeoutMs.Key}={deadMs}" : "";
             yield return ClusterNotice(
                 AlertCode.ElectionTimeoutLow,
                 "timing",
                 "Network round trips and disk flushes have been too slow for an election timeout of "
                     + $"{reply.Timing.ElectionMinMs} ms; 'pryvd var set "
-                    + $"pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections."
+                    + $"pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}{leases}' avoids needless elections."
             );
         }
 

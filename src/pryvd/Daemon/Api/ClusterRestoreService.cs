@@ -70,7 +70,11 @@ internal sealed class ClusterRestoreService(NodeHost host, Reads reads, Writes w
             {
                 reply.NotStarted[component.Name] = obstacle;
             }
-            else if (restoration.IsDrill && !reply.Outdated.Contains(component.Name) && DrillClones.NameOf(state, component.Spec) is { } clone)
+            else if (
+                restoration.IsDrill
+                && !reply.Outdated.Contains(component.Name)
+                && DrillClones.NameOf(state, component.Spec) is { } clone
+            )
             {
                 reply.Clones[component.Name] = clone;
             }

@@ -1,6 +1,8 @@
+using System.Globalization;
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
+using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Receivers;
 using Pryvd.Rpc;
@@ -47,6 +49,11 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             SetMethod
         );
         reply.Notes.AddRange(notes);
+        if (FindTimerConflict(requested, before.State.Settings) is { } conflict)
+        {
+            reply.Notes.Add(conflict);
+        }
+
         return await WithUsesAsync(reply, before, names, context);
     }
 
@@ -276,6 +283,21 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
 
         return reply;
+    }
+
+    /// <summary>Such timers stay allowed, because they do no harm to a cluster without leases.</summary>
+    private static string? FindTimerConflict(List<VarWrite> writes, Settings before)
+    {
+        long? Written(SettingRule rule) =>
+            writes.Find(write => write.Key == rule.Key) is { } found
+            && long.TryParse(found.Json.Span, CultureInfo.InvariantCulture, out var value)
+                ? value
+                : null;
+
+        var (electionMs, deadMs) = (Written(SettingRule.ElectionMs), Written(SettingRule.DeadTimeoutMs));
+        return electionMs is null && deadMs is null
+            ? null
+            : HealthTiming.FindConflict(electionMs ?? before.ElectionMs, deadMs ?? before.DeadTimeoutMs);
     }
 
     private static string Subject(VarWrite write) => $"var/{write.Scope}/{write.Key}";
