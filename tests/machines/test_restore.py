@@ -138,7 +138,6 @@ class RestoringTheShop(OnMachines):
     def create_shop(self, stage: Stage) -> None:
         laptop = stage.laptop
         laptop.install("released")
-        stage.use_standby()
         laptop.pryvd("cluster", "create", "prod", *stage.logins(), "--yes")
         laptop.pryvd("https", "enable", "ops@example.com", *stage.authority_options, "--yes")
         laptop.pryvd("component", "apply", "shop/compose.yaml", "--yes")
@@ -156,10 +155,11 @@ class RestoringTheShop(OnMachines):
         result = laptop.json("cluster", "restore", "prod", "root@n4", "--drill", "--yes")
         self.assertEqual({"proxy", "certificates"}, set(result["not_started"]))
         inside = ["--context", "prod-drill", "exec"]
-        self.assertEqual("saved\n", laptop.pryvd(*inside, "shop/db", "--", "psql", "-U", "shop", "-Atc", "select item from orders"))
-        connect = ["shop/worker", "--", "python", "-c", "import socket; socket.create_connection(('10.77.0.1', 22), 3)"]
-        laptop.pryvd("exec", *connect)
-        self.assertIn("create_connection", laptop.pryvd(*inside, *connect, code=1))
+        query = ["--", "psql", "-U", "shop", "-Atc", "select item from orders"]
+        self.assertEqual("saved\n", laptop.pryvd(*inside, "shop-drill/db", *query))
+        connect = ["--", "python", "-c", "import socket; socket.create_connection(('10.77.0.1', 22), 3)"]
+        laptop.pryvd("exec", "shop/worker", *connect)
+        self.assertIn("create_connection", laptop.pryvd(*inside, "shop-drill/worker", *connect, code=1))
         self.assertEqual(before, fingerprint(laptop.home / "backups"))
         stage.provider.pull_the_plug(spare)
 

@@ -9,9 +9,9 @@ from lab import TIMEOUT, attempt, say, until
 from shop import Shop
 
 
-def newest(shop: Shop, role: str) -> float:
+def newest(shop: Shop, role: str, service: str = "shop/db") -> float:
     time.sleep(3)  # Each listing starts restic twice.
-    copies = json.loads(shop.any.pryvd("data", "list", "shop.db", "-o", "json"))["copies"]
+    copies = json.loads(shop.any.pryvd("data", "list", service, "-o", "json"))["copies"]
     return max((datetime.fromisoformat(copy["time"]).timestamp() for copy in copies if copy["role"] == role), default=0)
 
 

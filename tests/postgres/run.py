@@ -12,11 +12,13 @@ import checks
 import faults
 import large
 import operations
+import projects
 import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-STEPS = {step.__name__: step for step in (*operations.ALL, *backups.ALL, *checks.ALL, *faults.ALL, *large.ALL, *users.ALL)}
+MODULES = (operations, backups, checks, faults, large, users, projects)
+STEPS = {step.__name__: step for module in MODULES for step in module.ALL}
 
 
 def main() -> None:

@@ -226,7 +226,10 @@ public sealed class ProjectOperationTests
                 return fetched;
             }
 
-            Assert.False(job.Work is not null && cluster.State.Running.Assignments.Find(clone)!.Wanted, "started without its data");
+            Assert.False(
+                job.Work is not null && cluster.State.Running.Assignments.Find(clone)!.Wanted,
+                "started without its data"
+            );
             if (job.Work?.Action == JobWork.Fetch)
             {
                 fetched.Add($"{CloneJob.OriginOf(job, clone)}");
