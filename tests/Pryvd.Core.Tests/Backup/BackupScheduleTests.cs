@@ -1,5 +1,4 @@
 using Pryvd.Backup;
-using Pryvd.Commands;
 using Pryvd.Model;
 
 namespace Pryvd.Tests.Backup;
@@ -109,7 +108,7 @@ public sealed class BackupScheduleTests
     public void An_invalid_setting_is_rejected_with_an_example(string key, string json, string reason) =>
         Assert.Contains(
             reason,
-            SettingRule.Validate(new VarName(VarScope.Cluster, key), json, secret: false, CommandVersions.Second),
+            SettingRule.Validate(new VarName(VarScope.Cluster, key), json, secret: false, BackupSettings.Since),
             StringComparison.Ordinal
         );
 

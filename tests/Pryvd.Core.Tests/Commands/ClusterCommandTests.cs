@@ -106,7 +106,7 @@ public sealed class ClusterCommandTests
                 {
                     NodeId = "id1",
                     Address = "10.0.0.1:7411",
-                    CommandVersion = CommandVersions.Second,
+                    CommandVersion = FeatureVersions.TimeCorrection,
                 }
             )
         );
@@ -115,7 +115,7 @@ public sealed class ClusterCommandTests
             records
                 .Apply(
                     Make.Envelope(envelope =>
-                            envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Second }
+                            envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = FeatureVersions.TimeCorrection }
                         )
                         .At(timeMs)
                 )

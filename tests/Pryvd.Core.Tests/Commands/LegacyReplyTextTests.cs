@@ -13,8 +13,8 @@ public sealed partial class LegacyReplyTextTests
     private const string Legacy = "'a b' is no key; it has letters, digits and ._-/";
 
     [Theory]
-    [InlineData(CommandVersions.Fourth, Legacy)]
-    [InlineData(CommandVersions.Fifth, Current)]
+    [InlineData(FeatureVersions.ReplyWording - 1, Legacy)]
+    [InlineData(FeatureVersions.ReplyWording, Current)]
     public void Only_the_stored_reply_has_the_wording_of_the_clusters_version(uint version, string stored)
     {
         var records = new MemoryRecords();

@@ -15,7 +15,7 @@ public sealed class MachineCommandTests
     public MachineCommandTests()
     {
         var bootstrap = Make.Bootstrap();
-        bootstrap.BootstrapCluster.ClusterVersion = CommandVersions.Second;
+        bootstrap.BootstrapCluster.ClusterVersion = SourceSetting.Since;
         Ok(bootstrap);
         Ok(Make.Set("cluster", "pryvd.discovery.hosts", Source));
     }
@@ -132,7 +132,7 @@ public sealed class MachineCommandTests
         var first = new MemoryRecords();
         first.Apply(Make.Bootstrap());
 
-        Assert.Equal(CommandVersions.Second, CommandVersions.RequiredBy(Make.Set("cluster", key, value)));
+        Assert.Equal(SourceSetting.Since, CommandVersions.RequiredBy(Make.Set("cluster", key, value)));
         Assert.Equal(CommandVersions.First, CommandVersions.RequiredBy(Make.Set("cluster", "pryvd.voters", "5")));
         Assert.Equal(
             $"there is no setting {key}; settings are pryvd.events.max_count, pryvd.events.max_age_hours, pryvd.voters, "

@@ -226,6 +226,7 @@ public sealed class BackupCatalogTests : IDisposable
         await ShellAsync("echo other >data");
         await SaveOfAsync("test-99999999", "core/1");
         await SaveOfAsync("test-99999999", "core/2");
+        var stored = await new BackupCatalog(Open()).ListAsync(default);
         await using var daemon = await FakeDaemon.Started();
         daemon
             .On<ListVarsRequest>(_ => new ListVarsReply
@@ -233,7 +234,13 @@ public sealed class BackupCatalogTests : IDisposable
                 Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
             })
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" })
-            .On<TakeBackupRequest>(_ => new TakeBackupReply());
+            .On<TakeBackupRequest>(_ => new TakeBackupReply())
+            .On<ListBackupsRequest>(_ => new ListBackupsReply
+            {
+                Cluster = Cluster,
+                Backups = { stored.Select(Pryvd.Operations.BackupMessages.ToProto) },
+            })
+            .On<DeleteBackupsRequest>(_ => new DeleteBackupsReply());
 
         Assert.Equal(0, (await CliRun.RunAsync(daemon, "backup", "restore", "core/1", "--to", RestoreFolder)).ExitCode);
         Assert.Equal("own\n", await File.ReadAllTextAsync($"{RestoreFolder}/data"));
@@ -246,8 +253,8 @@ public sealed class BackupCatalogTests : IDisposable
 
         Assert.Contains("test-99999999 has 2", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(
-            [("core/2", "test-99999999"), ("core/1", "test-99999999")],
-            (await new BackupCatalog(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.Cluster))
+            [stored.Single(copy => copy.Cluster == Cluster).Id],
+            Assert.Single(daemon.RequestsOf<DeleteBackupsRequest>()).Ids
         );
         Assert.Equal(
             0,
@@ -255,7 +262,10 @@ public sealed class BackupCatalogTests : IDisposable
                 await CliRun.RunAsync(daemon, ["backup", "forget", "core/1", "--yes", "--cluster", "test-99999999", .. named])
             ).ExitCode
         );
-        Assert.Equal("core/2", Assert.Single(await new BackupCatalog(Open()).ListAsync(default)).Subject);
+        Assert.Equal(
+            [("core/2", "test-99999999"), ("core/1", Cluster)],
+            (await new BackupCatalog(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.Cluster))
+        );
     }
 
     [ResticFact]

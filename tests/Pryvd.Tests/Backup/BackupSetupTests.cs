@@ -80,9 +80,16 @@ public sealed class BackupSetupTests : IAsyncLifetime
         {
             Vars = { StoredVar(BackupSettings.ToKey, server), StoredVar(BackupSettings.PasswordKey, "key") },
         });
-        foreach (var command in new[] { "list", "setup" })
+        await File.WriteAllTextAsync(_folder.In("key"), "key");
+        foreach (
+            var command in (string[][])
+                [
+                    ["list", "--place", server, "--key-file", _folder.In("key")],
+                    ["setup"],
+                ]
+        )
         {
-            run = await CliRun.RunAsync(_daemon, "backup", command);
+            run = await CliRun.RunAsync(_daemon, ["backup", .. command]);
             Assert.Equal(1, run.ExitCode);
             Assert.Contains("cannot be reached", run.Error.ToString(), StringComparison.Ordinal);
             Assert.Contains("connection refused", run.Error.ToString(), StringComparison.Ordinal);

@@ -1,8 +1,6 @@
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli;
-using Pryvd.Model.Components;
-using Pryvd.Specs;
 using Pryvd.Tests.Identity;
 using ComponentVersion = Pryv.V1.ComponentVersion;
 
@@ -119,7 +117,10 @@ public sealed class ComponentApplyTests : IDisposable
                 new Var { Key = "OPEN_PASSWORD", Json = "\"open\"" },
             },
         });
-        daemon.On<SetVarsRequest>(_ => new WriteReply());
+        daemon.On<CompareSecretsRequest>(_ => new CompareSecretsReply
+        {
+            Matches = { ["OLD_PASSWORD"] = Pryvd.Planning.ReplacedSecrets.HashOf("same") },
+        });
         daemon.On<GetComponentHistoryRequest>(_ => throw FakeDaemon.Rejection(StatusCode.NotFound, "none"));
         await File.WriteAllTextAsync(_folder.In(".env"), "OLD_PASSWORD=same\nNEW_PASSWORD=geheim\nOPEN_PASSWORD=open\n");
         await File.WriteAllTextAsync(
@@ -132,10 +133,13 @@ public sealed class ComponentApplyTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes", "--no-build");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Contains("+ secret NEW_PASSWORD of web\n", run.Out.ToString(), StringComparison.Ordinal);
-        var set = Assert.Single(daemon.RequestsOf<SetVarsRequest>(), request => request.Vars[0].Secret);
+        Assert.DoesNotContain("secret OLD_PASSWORD", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Equal(
-            ["component/web NEW_PASSWORD \"geheim\" True", "component/web OPEN_PASSWORD \"open\" True"],
-            set.Vars.Select(item => $"{item.Scope} {item.Key} {item.Json} {item.Secret}")
+            ["NEW_PASSWORD=geheim", "OLD_PASSWORD=same", "OPEN_PASSWORD=open"],
+            daemon
+                .RequestsOf<ApplyComponentsRequest>()[0]
+                .Project.Secrets.Select(item => $"{item.Key}={item.Value}")
+                .Order(StringComparer.Ordinal)
         );
         Assert.StartsWith(
             "component: web\n",
@@ -145,80 +149,6 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Contains("command: [run]", daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml, StringComparison.Ordinal);
     }
 
-    /// <summary>The running version and every version that a rollback can restore must keep their passwords.</summary>
-    [Fact]
-    public async Task A_changed_password_gets_a_new_variable_and_the_old_one_is_deleted_with_the_last_version_that_uses_it()
-    {
-        await using var daemon = await HealthyWaitTests.StartDaemon();
-        HealthyWaitTests.WatchSends(daemon, HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", "healthy")));
-        var set = new List<Var>
-        {
-            Secret("DB_PASSWORD", "first"),
-            Secret("DB_PASSWORD_2", "second"),
-            Secret("MAIL_TOKEN", "mine"),
-            Secret("BY_HAND", "mine"),
-            new() { Key = "DB_PASSWORD_9", Json = "9" },
-        };
-        string[][] named =
-        [
-            ["DB_PASSWORD", "DB_PASSWORD_2", "MAIL_TOKEN"],
-            ["DB_PASSWORD", "DB_PASSWORD_2", "MAIL_TOKEN"],
-            ["DB_PASSWORD", "DB_PASSWORD_2", "DB_PASSWORD_3"],
-            ["DB_PASSWORD_2", "DB_PASSWORD_3"],
-        ];
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { set } });
-        daemon.On<SetVarsRequest>(request =>
-        {
-            set.AddRange(
-                request.Vars.Select(item => new Var
-                {
-                    Key = item.Key,
-                    Json = item.Json,
-                    Secret = true,
-                })
-            );
-            return new WriteReply();
-        });
-        daemon.On<DeleteVarRequest>(request =>
-        {
-            set.RemoveAll(item => item.Key == request.Key);
-            return new WriteReply();
-        });
-        daemon.On<GetComponentHistoryRequest>(_ => new GetComponentHistoryReply
-        {
-            Versions = { new ComponentVersion { SpecJson = SpecOf(named[daemon.RequestsOf<ApplyComponentsRequest>().Count]) } },
-        });
-        daemon.On<TakeImageRequest>(_ => new ArtifactContent { Sha256 = new string('1', 64), ImageId = "sha256:1" });
-
-        Assert.Equal("", await Applied("second", "first"));
-        Assert.Equal("+ secret DB_PASSWORD_3 of web", await Applied("second", "third"));
-        Assert.Equal("- secret DB_PASSWORD of web", await Applied("third"));
-        Assert.Equal(
-            ["DB_PASSWORD_2", "MAIL_TOKEN", "BY_HAND", "DB_PASSWORD_9", "compose.project", "DB_PASSWORD_3"],
-            set.Select(item => item.Key)
-        );
-        Assert.Contains(
-            "${var.DB_PASSWORD_3}",
-            daemon.RequestsOf<ApplyComponentsRequest>()[^1].Files[0].Yaml,
-            StringComparison.Ordinal
-        );
-
-        async Task<string> Applied(params string[] passwords)
-        {
-            var services = passwords.Select(
-                (password, i) =>
-                    $"  db{i}: {{ image: db, x-pryvd: {{ command: [run] }}, environment: {{ DB_PASSWORD: {password} }} }}\n"
-            );
-            await File.WriteAllTextAsync(_folder.In("compose.yaml"), $"name: web\nservices:\n{string.Concat(services)}");
-            var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes");
-            Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-            return string.Join(
-                ',',
-                run.Out.ToString().Split('\n').Where(line => line.Contains(" secret ", StringComparison.Ordinal))
-            );
-        }
-    }
-
     private static Var Secret(string key, string value) =>
         new()
         {
@@ -226,19 +156,6 @@ public sealed class ComponentApplyTests : IDisposable
             Json = $"\"{value}\"",
             Secret = true,
         };
-
-    private static string SpecOf(IEnumerable<string> variables) =>
-        SpecJson.Write(
-            SpecFiles
-                .Read([
-                    new SpecFile(
-                        "",
-                        $"component: web\ncommand: [/bin/web, {string.Join(", ", variables.Select(name => $"'${{var.{name}}}'"))}]\n",
-                        new Dictionary<string, ArtifactInfo>()
-                    ),
-                ])
-                .Specs[0]
-        );
 
     [Fact]
     public async Task A_byte_order_mark_is_stripped()

@@ -52,11 +52,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         {
             RequestId = $"id-{daemon.RequestsOf<NewRequestIdRequest>().Count}",
         });
-
-        // Unless a test answers these calls, the command line treats the daemon as one of 0.5.
-        daemon.On<ListBackupsRequest>(_ => throw Rejection(StatusCode.Unimplemented, ""));
-        daemon.On<CompareSecretsRequest>(_ => throw Rejection(StatusCode.Unimplemented, ""));
-        daemon.On<RestoreDataRequest>(_ => throw Rejection(StatusCode.Unimplemented, ""));
+        daemon.On<CompareSecretsRequest>(_ => new CompareSecretsReply());
         await daemon.Start();
         return daemon;
     }

@@ -180,7 +180,7 @@ public sealed class LongLeaseTests
     [Fact]
     public void Leases_stay_short_while_a_node_of_the_previous_release_could_become_the_leader()
     {
-        var run = CreateRun(1, version: CommandVersions.Fifth);
+        var run = CreateRun(1, version: FeatureVersions.LongLeases - 1);
         IsolateHome(run);
         run.Advance(5_000);
 

@@ -43,7 +43,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
                     Enumerable
                         .Range(1, (int)Seeds)
                         .ToList()
-                        .ForEach(seed => RunScenario((ulong)seed, CommandVersions.Second, CutPowerToSome))
+                        .ForEach(seed => RunScenario((ulong)seed, FeatureVersions.InSyncFollowers - 1, CutPowerToSome))
                 )
                 .Message,
             StringComparison.Ordinal

@@ -120,7 +120,8 @@ internal sealed class SettlingCluster
                 assignment is { Wanted: false, Spec.Schedule: not null }
                 || RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
             var mayHaveStandby =
-                state.Cluster!.ClusterVersion < CommandVersions.Sixth || Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
+                state.Cluster!.ClusterVersion < FeatureVersions.StandbyRemoval
+                || Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
             Require(assignment.SpecVersion == component.Version, "an instance is outdated");
             Require(isIdle || state.Running.IsHealthyAndCurrent(assignment), "an instance is not healthy");
             Require(isIdle || component.Update.Stage == UpdateStage.None, "the update does not end");

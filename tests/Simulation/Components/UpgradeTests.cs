@@ -17,11 +17,11 @@ public sealed class UpgradeTests
 
     [Theory]
     [Trait("Length", "Slow")]
-    [InlineData(CommandVersions.Sixth)]
-    [InlineData(CommandVersions.Fifth)]
-    [InlineData(CommandVersions.Fourth)]
-    [InlineData(CommandVersions.Third)]
-    [InlineData(CommandVersions.Second)]
+    [InlineData(6u)]
+    [InlineData(5u)]
+    [InlineData(4u)]
+    [InlineData(3u)]
+    [InlineData(2u)]
     public void No_command_of_the_newer_version_reaches_a_node_that_does_not_know_it(uint from)
     {
         for (var seed = 1ul; seed <= Seeds; seed++)

@@ -43,9 +43,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
             var plan = await PlanAsync();
             if (
                 plan.Decisions.Any(decision =>
-                    decision.Instance == $"{component}/0"
-                    && decision.Node == node
-                    && (decision.HasDataOnNode ? decision.DataOnNode : LegacyPhrases.SaysDataOnNode(decision.Reason))
+                    decision.Instance == $"{component}/0" && decision.Node == node && decision.DataOnNode
                 )
             )
             {
@@ -76,7 +74,12 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
     public async Task ApplyAsync()
     {
-        var request = new ApplyComponentsRequest { Files = { files!.Files }, SeenVersions = { 0 } };
+        var request = new ApplyComponentsRequest
+        {
+            Files = { files!.Files },
+            SeenVersions = { 0 },
+            Project = await files.Secrets.PrepareAsync(call),
+        };
         try
         {
             await call.Write(request, options => call.Daemon.Components.ApplyComponentsAsync(request, options));

@@ -94,14 +94,13 @@ internal static class ComponentTakeOver
             );
 
             File.Delete(takeOver.Folder.Log);
-            await input.UploadAsync(call);
+            await new ArtifactUpload(call).Upload(input.Files.Uploads);
             var copy = new ProjectCopy(folders, takeOver.HomeOf(spec.Name), takeOver.Folder.Work, takeOver.Log);
             await takeOver
                 .CreateTakeOver(engine, spec.Name, input.Files, isLast =>
                     isLast ? copy.CopyFinalAsync(call.Stop) : copy.CopyLiveAsync(call.Stop)
                 )
                 .RunAsync(journal, call.Terminal.Clock);
-            await (input.Files.Secrets.Project?.SaveAsync(call) ?? Task.CompletedTask);
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
                 $"When you no longer need the old containers, remove them with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",

@@ -1,8 +1,6 @@
 using System.Text.Json;
-using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
-using Pryvd.Model;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -68,40 +66,6 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
     {
         var warnings = Imported.MissingData.Select(note => note.ToString()).Append(OriginWarning).OfType<string>();
         warnings.ToList().ForEach(warning => call.Terminal.Error.WriteLine($"warning: {Visible.Sanitize(warning)}"));
-    }
-
-    /// <summary>Stores the record of the project's origin and data folders in the cluster, if the record has changed.</summary>
-    public async Task SaveAsync(Call call)
-    {
-        var json = Imported.Record.ToJson();
-        if (json != Existing.Record.ToJson())
-        {
-            await new VarBatchWriter(call).RunAsync([
-                new VarAssignment
-                {
-                    Scope = $"{VarScope.ForComponent(call.Qualify(Imported.Name))}",
-                    Key = RecordKey,
-                    Json = json,
-                },
-            ]);
-        }
-    }
-
-    /// <summary>
-    /// Deletes the stored record of a compose project's origin and data folders. A cluster with nodes of 0.5 does not
-    /// do this itself when the project is purged.
-    /// </summary>
-    public static async Task ForgetAsync(Call call, string component)
-    {
-        var request = new DeleteVarRequest { Scope = $"{VarScope.ForComponent(component)}", Key = RecordKey };
-        try
-        {
-            await call.Write(request, options => call.Daemon.Vars.DeleteVarAsync(request, options));
-        }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
-        {
-            // The component was not imported from a compose project, so there is nothing to delete.
-        }
     }
 
     /// <exception cref="CliException">The stored project record is damaged.</exception>

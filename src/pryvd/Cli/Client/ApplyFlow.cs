@@ -39,11 +39,6 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         await new ArtifactUpload(call).Upload(files.Uploads);
         var change = await files.Secrets.PrepareAsync(call);
         var reply = await Apply(plan, ifVersion, change);
-        if (change is null && files.Secrets.Project is { } project)
-        {
-            await project.SaveAsync(call);
-        }
-
         if (yes)
         {
             Show(
@@ -68,8 +63,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             : await wait.Run(reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second));
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
-        var deleted = reply.DeletedSecrets.Concat(isHealthy ? await files.Secrets.DeleteUnusedAsync(call) : []);
-        Show(deleted.Select(key => $"- secret {key} of {files.Secrets.Component}"));
+        Show(reply.DeletedSecrets.Select(key => $"- secret {key} of {files.Secrets.Component}"));
         call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator));
         foreach (
             var component in call.Output.IsJson

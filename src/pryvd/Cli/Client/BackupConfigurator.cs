@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Parsing;
@@ -40,24 +39,16 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         return isNew;
     }
 
-    /// <summary>The first setup also turns on weekly restore tests, unless a node of release 0.5 rejects that setting.</summary>
+    /// <summary>The first setup also turns on weekly restore tests.</summary>
     /// <returns>The settings that were stored.</returns>
     private async Task<IReadOnlyList<VarAssignment>> StoreAsync(IReadOnlyList<VarAssignment> settings)
     {
         var weekly = new VarAssignment { Key = SettingRule.RestoreTest.Key, Json = "\"7d\"" };
         if (!currentSettings.ContainsKey(BackupSettings.ToKey) && !currentSettings.ContainsKey(weekly.Key))
         {
-            try
-            {
-                await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings, weekly } });
-                Remarks = [$"Once a week, each component's newest backup is tested as an isolated clone ({weekly.Key})."];
-                return [.. settings, weekly];
-            }
-            catch (RpcException failure)
-                when (failure.StatusCode is StatusCode.InvalidArgument or StatusCode.FailedPrecondition or StatusCode.Aborted)
-            {
-                Remarks = [$"When all nodes run pryvd 0.6, 'pryvd var set {weekly.Key}=7d' turns on weekly restore tests."];
-            }
+            await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings, weekly } });
+            Remarks = [$"Once a week, each component's newest backup is tested as an isolated clone ({weekly.Key})."];
+            return [.. settings, weekly];
         }
 
         await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings } });

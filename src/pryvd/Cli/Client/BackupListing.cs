@@ -5,7 +5,7 @@ using Pryvd.Operations;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>The backups in a repository. The daemon lists and deletes them, unless --place is given or the daemon runs 0.5.</summary>
+/// <summary>The backups in a repository. The daemon lists and deletes them, unless --place is given.</summary>
 /// <param name="OwnCluster">The name under which the cluster stores backups, or null with --place.</param>
 /// <param name="Direct">The repository, if this machine has opened it itself.</param>
 internal sealed record BackupListing(IReadOnlyList<StoredBackup> All, string? OwnCluster, IBackupCatalog? Direct)
@@ -20,18 +20,11 @@ internal sealed record BackupListing(IReadOnlyList<StoredBackup> All, string? Ow
             return await ReadDirectlyAsync(call, location);
         }
 
-        try
-        {
-            var reply = await call.Once(
-                options => call.Daemon.Backups.ListBackupsAsync(new ListBackupsRequest(), options),
-                Call.DefaultLongTimeout
-            );
-            return new BackupListing([.. reply.Backups.Select(BackupMessages.FromProto)], reply.Cluster, null);
-        }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
-        {
-            return await ReadDirectlyAsync(call, location);
-        }
+        var reply = await call.Once(
+            options => call.Daemon.Backups.ListBackupsAsync(new ListBackupsRequest(), options),
+            Call.DefaultLongTimeout
+        );
+        return new BackupListing([.. reply.Backups.Select(BackupMessages.FromProto)], reply.Cluster, null);
     }
 
     public static async Task<BackupListing> ReadDirectlyAsync(Call call, BackupLocationOptions location, bool mayRunOnNode = true)
@@ -62,13 +55,8 @@ internal sealed record BackupListing(IReadOnlyList<StoredBackup> All, string? Ow
     {
         if (Direct is not null)
         {
-            var loss = acceptLoss || OwnCluster is null ? null : await new LegacyBackups(call).FindLossAsync(backups, All);
-            if (loss is null)
-            {
-                await Direct.DeleteAsync(backups, line => Report.Note(call.Terminal, line), call.Stop);
-            }
-
-            return loss;
+            await Direct.DeleteAsync(backups, line => Report.Note(call.Terminal, line), call.Stop);
+            return null;
         }
 
         try

@@ -19,7 +19,7 @@ internal sealed class CopyListing(Call call)
         );
 
     /// <summary>Lists the copies on the nodes and the backups, with their sizes.</summary>
-    public async Task<ListCopiesReply> WithBackupsAsync(string component)
+    public Task<ListCopiesReply> WithBackupsAsync(string component)
     {
         var request = new ListCopiesRequest
         {
@@ -27,13 +27,7 @@ internal sealed class CopyListing(Call call)
             Measure = true,
             WithBackups = true,
         };
-        var reply = await call.Once(options => call.Daemon.Data.ListCopiesAsync(request, options), Call.DefaultLongTimeout);
-        if (reply is { Backups: not null, HasBackupError: false })
-        {
-            await new LegacyBackups(call).AddBackupsAsync(reply, component);
-        }
-
-        return reply;
+        return call.Once(options => call.Daemon.Data.ListCopiesAsync(request, options), Call.DefaultLongTimeout);
     }
 
     /// <summary>Lists the backups, or none if the cluster has no repository.</summary>
@@ -66,7 +60,6 @@ internal sealed class CopyListing(Call call)
         {
             var reason = CopyCodes.Parse(nodes.Key, UnlistedReason.NoAnswer) switch
             {
-                UnlistedReason.OldVersion => "listing data copies needs pryvd 0.5 or newer",
                 UnlistedReason.Removed => "removed from the cluster",
                 _ => "no answer",
             };

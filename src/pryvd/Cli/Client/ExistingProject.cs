@@ -24,9 +24,6 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
             ? AppliedProject.Read(stored)
             : ProjectRecord.None;
 
-    /// <summary>Whether the daemon compares, stores and deletes the project's variables. False while a node runs 0.5.</summary>
-    public bool IsManagedByDaemon { get; private init; }
-
     /// <param name="component">Name of the project.</param>
     /// <param name="import">Converts the project. The recorded data folders decide which files become secrets.</param>
     public static async Task<ExistingProject> LoadAsync(
@@ -48,13 +45,11 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
                 secret.Json = JsonValue.Create(value).ToJsonString();
             }
 
-            return masked with
-            {
-                IsManagedByDaemon = true,
-            };
+            return masked;
         }
-        catch (RpcException failure) when (failure.StatusCode is StatusCode.Unimplemented or StatusCode.PermissionDenied)
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)
         {
+            // A caller who may only read can still plan.
             return masked with { Vars = await VarsAsync(call, component, reveal: true) };
         }
     }
@@ -94,7 +89,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         return None;
     }
 
-    public static async Task<IReadOnlyList<ComponentSpec>> VersionsAsync(Call call, string component)
+    private static async Task<IReadOnlyList<ComponentSpec>> VersionsAsync(Call call, string component)
     {
         try
         {

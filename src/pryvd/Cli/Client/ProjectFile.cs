@@ -62,13 +62,6 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         return new ProjectFile(imported.Name, SpecOf(files), files);
     }
 
-    /// <summary>Uploads the component's artifacts and secrets.</summary>
-    public async Task UploadAsync(Call call)
-    {
-        await new ArtifactUpload(call).Upload(Files.Uploads);
-        await Files.Secrets.UploadAsync(call);
-    }
-
     /// <param name="project">The compose project name.</param>
     public delegate IReadOnlyDictionary<string, ILookup<string, string>> ContainerSettingsLookup(string project);
 

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Model;
-using Pryvd.Planning;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -54,12 +53,12 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     }
 
     /// <summary>
-    /// Returns the variables to commit with the component, or null if the cluster cannot do that. Secrets that are not returned are
+    /// Returns the variables to commit with the component, or null without a project. Secrets that are not returned are
     /// stored now, which does not affect the running version, because their keys are new.
     /// </summary>
     public async Task<ProjectChange?> PrepareAsync(Call call)
     {
-        var change = Project is { Existing.IsManagedByDaemon: true }
+        var change = Project is not null
             ? new ProjectChange
             {
                 Component = Component,
@@ -88,39 +87,6 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
                 Secret = true,
             }),
         ]);
-
-    /// <summary>
-    /// Deletes secrets that have been replaced by a newer value, unless a retained component version still uses them.
-    /// </summary>
-    /// <returns>The deleted keys. None if the daemon deletes them itself.</returns>
-    public async Task<IReadOnlyList<string>> DeleteUnusedAsync(Call call)
-    {
-        if (Project is not { Existing.IsManagedByDaemon: false })
-        {
-            return [];
-        }
-
-        var versions = await ExistingProject.VersionsAsync(call, Component);
-        var known = await Pages.All(call, new ListVarsRequest { Scope = ScopeOf(Component) });
-        var unused = ReplacedSecrets.FindUnused(known.Vars.Where(item => item.Secret).Select(item => item.Key), versions);
-        foreach (var key in unused)
-        {
-            await call.Write(
-                (id, options) =>
-                    call.Daemon.Vars.DeleteVarAsync(
-                        new DeleteVarRequest
-                        {
-                            Scope = ScopeOf(Component),
-                            Key = key,
-                            RequestId = id,
-                        },
-                        options
-                    )
-            );
-        }
-
-        return unused;
-    }
 
     /// <summary>Removes "variable not set" warnings from the preview for secrets that are about to be uploaded.</summary>
     public PlanComponentsReply RemoveResolvedWaits(PlanComponentsReply plan)

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model.Copies;
@@ -16,16 +15,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     /// <exception cref="CliException">An instance of the target cannot be restored.</exception>
     public async Task<RestorePlan> PlanAsync()
     {
-        RestorePlan plan;
-        try
-        {
-            plan = await call.Once(options => call.Daemon.Data.PlanRestoreAsync(request, options), Call.DefaultLongTimeout);
-        }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
-        {
-            plan = await new LegacyBackups(call).PlanAsync(request);
-        }
-
+        var plan = await call.Once(options => call.Daemon.Data.PlanRestoreAsync(request, options), Call.DefaultLongTimeout);
         plan.Warnings.ToList().ForEach(warning => Report.Note(call.Terminal, warning.Message));
         return request.Lost || plan.Obstacles.Count == 0 ? plan : throw ErrorOf(plan.Obstacles[0], request.OnlyBackups);
     }
@@ -108,17 +98,10 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     private async Task<RestoreDataReply> StartAsync(RestorePlan plan)
     {
         var planned = new RestoreDataRequest(request) { Sources = { plan.Copies.Select(RestorePlanner.SourceOf) } };
-        try
-        {
-            return await call.Write(
-                (id, options) => call.Daemon.Data.RestoreAsync(new RestoreDataRequest(planned) { RequestId = id }, options),
-                Call.DefaultLongTimeout
-            );
-        }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
-        {
-            return await new LegacyBackups(call).RestoreAsync(planned);
-        }
+        return await call.Write(
+            (id, options) => call.Daemon.Data.RestoreAsync(new RestoreDataRequest(planned) { RequestId = id }, options),
+            Call.DefaultLongTimeout
+        );
     }
 
     /// <summary>Follows every job, even after one has failed, and returns the failures.</summary>

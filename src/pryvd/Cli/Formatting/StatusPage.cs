@@ -89,7 +89,7 @@ internal sealed class StatusPage(Terminal terminal)
         Line("");
     }
 
-    /// <summary>Prints an alert. Nodes older than 0.5 send only the alert's text, without details.</summary>
+    /// <summary>Prints an alert with its details.</summary>
     private void Alert(string prefix, string text, StatusReply status)
     {
         Line(prefix + Visible.Sanitize(text));

@@ -82,7 +82,6 @@ internal static class ComponentDelete
                         + "'pryvd component list' no longer shows it."
             );
             VarSet.PrintNotes(call, reply.Notes);
-            await (isPurge ? AppliedProject.ForgetAsync(call, component) : Task.CompletedTask);
             await (call.Value(detach) ? Task.CompletedTask : new EndWait(call, component).Deleted());
             if (isPurge)
             {

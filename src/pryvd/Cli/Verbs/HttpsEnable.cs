@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
@@ -112,25 +111,15 @@ internal static class HttpsEnable
             request.Programs.Add([Prerequisite.Lego.Name, Prerequisite.Curl.Name, Prerequisite.OpenSsl.Name]);
         }
 
-        try
+        var reply = await call.Once(
+            options => call.Daemon.Nodes.TestProgramsAsync(request, options),
+            2 * ProgramPreflight.Timeout
+        );
+        if (reply.Problems.Count > 0)
         {
-            var reply = await call.Once(
-                options => call.Daemon.Nodes.TestProgramsAsync(request, options),
-                2 * ProgramPreflight.Timeout
-            );
-            if (reply.Problems.Count > 0)
-            {
-                throw CliException.Failed(
-                    string.Join('\n', reply.Problems),
-                    "nothing was changed; fix the problem and run the command again"
-                );
-            }
-        }
-        catch (RpcException old) when (old.StatusCode == StatusCode.Unimplemented)
-        {
-            Report.Note(
-                call.Terminal,
-                "the versions of nginx and lego were not checked, because the node runs pryvd 0.5 or older."
+            throw CliException.Failed(
+                string.Join('\n', reply.Problems),
+                "nothing was changed; fix the problem and run the command again"
             );
         }
     }

@@ -52,15 +52,6 @@ internal static class TokenCreate
                         options
                     )
             );
-            if (nodes > 1 && reply.Count != nodes)
-            {
-                // A leader older than release 0.5 ignores the requested number of nodes and creates a token for a single node.
-                throw CliException.Failed(
-                    "The leader runs a version before 0.5, in which a token admits only one node.",
-                    "upgrade all nodes, then run the command again"
-                );
-            }
-
             var admitted = nodes == 1 ? "one node" : $"{nodes} nodes";
             call.Output.Print(
                 ToJson(reply),

@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
@@ -55,7 +54,6 @@ internal static class StandbyAlerts
     /// </summary>
     private static bool IsAdvised(ClusterState state) =>
         state.Nodes.Active.Count(node => node is { Role: not NodeRole.Witness } && node.Has(Duty.Worker)) > 1
-        && CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
         && BackupSettings.From(state.Vars).To.Length == 0
         && state.Running.Assignments.All.All(assignment => assignment.Standby is null)
         && state.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key)) is null;

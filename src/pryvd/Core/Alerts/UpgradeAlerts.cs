@@ -13,17 +13,17 @@ internal static class UpgradeAlerts
     private static readonly (uint Since, string News)[] News =
     [
         (
-            CommandVersions.Second,
+            FeatureVersions.Jobs,
             "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, discovery sources, "
                 + "and updates with canaries, pauses and rollbacks"
         ),
-        (CommandVersions.Third, "failover only to replicas that have all acknowledged writes"),
+        (FeatureVersions.InSyncFollowers, "failover only to replicas that have all acknowledged writes"),
         (
-            CommandVersions.Fourth,
+            FeatureVersions.Standbys,
             "standbys, alert notifications, and automatic rollback of failed versions even if their file has no 'update' key"
         ),
         (
-            CommandVersions.Sixth,
+            FeatureVersions.LongLeases,
             "sticky and redirecting routes, alerts and rollbacks for failed requests, "
                 + "leases that keep instances with a standby running during a short network outage"
         ),

@@ -128,11 +128,11 @@ internal static class ClusterCommands
     public static CommandReply Apply(StateTransaction transaction, SetTimeBack command)
     {
         var (cluster, before) = (transaction.State.Cluster!, transaction.TimeMs);
-        if (cluster.ClusterVersion < CommandVersions.Second || command.TimeMs <= 0 || command.TimeMs >= before)
+        if (cluster.ClusterVersion < FeatureVersions.TimeCorrection || command.TimeMs <= 0 || command.TimeMs >= before)
         {
             return Reply.Conflict(
                 $"the cluster's time is {before} and its version {cluster.ClusterVersion}; the time can only be set "
-                    + $"back, and only from version {CommandVersions.Second} on"
+                    + $"back, and only from version {FeatureVersions.TimeCorrection} on"
             );
         }
 

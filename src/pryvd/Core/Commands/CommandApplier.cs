@@ -51,7 +51,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             // From cluster version 4 on, a command that is not applied must not advance the cluster time. Such a command does not
             // adjust when deleted components expire, so their data could be deleted too early.
             return Unchanged(
-                before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
+                before.Cluster is { ClusterVersion: >= FeatureVersions.DeletionRetention } ? before : state,
                 command.Index,
                 earlyReply
             );
@@ -136,7 +136,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         if (!id.IsNone)
         {
             var isLegacy =
-                reply.Message.Length > 0 && transaction.State.Cluster is not { ClusterVersion: >= CommandVersions.Fifth };
+                reply.Message.Length > 0 && transaction.State.Cluster is not { ClusterVersion: >= FeatureVersions.ReplyWording };
             transaction.StoreReply(id, isLegacy ? LegacyReplyText.ToLegacy(reply) : reply);
         }
     }

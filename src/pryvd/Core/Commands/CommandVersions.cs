@@ -13,31 +13,13 @@ public static class CommandVersions
     /// The highest command set version that this program supports. The node stops applying the log at a command that requires a
     /// higher version.
     /// </summary>
-    public const uint Known = Seventh;
+    public const uint Known = 7;
 
     /// <summary>
     /// The version that a new cluster starts with, so that nodes of the first release can join. It is raised when a command first
     /// needs a higher one.
     /// </summary>
     public const uint First = 1;
-
-    /// <summary>
-    /// Version 2 of the Raft command set, which adds the features introduced after release 0.1. The checks for old versions stay,
-    /// because stored logs must replay identically.
-    /// </summary>
-    public const uint Second = 2;
-
-    /// <summary>The version of the Raft commands that adds the features introduced after release 0.2.</summary>
-    public const uint Third = 3;
-
-    /// <summary>The cluster version that adds the features introduced after release 0.3.</summary>
-    public const uint Fourth = 4;
-
-    /// <summary>Version 5 of the Raft command set, which adds the features introduced after release 0.4.</summary>
-    public const uint Fifth = 5;
-
-    /// <summary>Version 6 of the Raft command set, which adds the features introduced after release 0.5.</summary>
-    public const uint Sixth = 6;
 
     /// <summary>Version 7 of the Raft command set, which adds the features introduced after release 0.6.</summary>
     public const uint Seventh = 7;
@@ -52,9 +34,10 @@ public static class CommandVersions
             command.CommandCase switch
             {
                 Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) =>
-                    Math.Max(needs, IsNamespace(write.Scope) ? Sixth : SettingRule.SinceOf(write.Key))
+                    Math.Max(needs, IsNamespace(write.Scope) ? FeatureVersions.Namespaces : SettingRule.SinceOf(write.Key))
                 ),
-                Case.DeleteVars when command.DeleteVars.Deletes.Any(delete => IsNamespace(delete.Scope)) => Sixth,
+                Case.DeleteVars when command.DeleteVars.Deletes.Any(delete => IsNamespace(delete.Scope)) =>
+                    FeatureVersions.Namespaces,
                 Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) =>
                     Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))
                 ),
@@ -66,7 +49,7 @@ public static class CommandVersions
     /// The oldest command set version that can share a cluster with this release. Older clusters must upgrade to an intermediate
     /// release first.
     /// </summary>
-    public const uint MinCompatible = Sixth;
+    public const uint MinCompatible = Known - 1;
 
     /// <summary>
     /// Returns the cluster version at which the command also has its optional effects. For example, only newer versions keep a
@@ -76,7 +59,7 @@ public static class CommandVersions
         command.CommandCase is Case.PutComponent or Case.DeleteComponent or Case.RemoveUsers
         || command.PutJob is { Users.Count: > 0 }
         || ChangesHistory(command)
-            ? Math.Max(Seventh, RequiredBy(command))
+            ? Math.Max(Known, RequiredBy(command))
             : RequiredBy(command);
 
     /// <summary>
@@ -133,7 +116,7 @@ public static class CommandVersions
     /// <summary>
     /// Returns the pryvd release that a node runs, for display. The stored records of releases 0.1 and 0.2 both say 0.1.0.
     /// </summary>
-    public static string ReleaseOf(Node node) => node.CommandVersion < Third ? ReleaseOf(node.CommandVersion) : node.Version;
+    public static string ReleaseOf(Node node) => node.CommandVersion <= 2 ? ReleaseOf(node.CommandVersion) : node.Version;
 
     /// <summary>Returns the first release that supports a command set version.</summary>
     public static string ReleaseOf(uint version) => string.Create(CultureInfo.InvariantCulture, $"0.{version}");

@@ -76,7 +76,7 @@ internal static class ComponentCommands
     {
         if (command.HasStopped && command.Stopped != component.Stopped)
         {
-            if (command.Stopped && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
+            if (command.Stopped && transaction.State.Cluster!.ClusterVersion >= FeatureVersions.RunRecordedAtStop)
             {
                 // Record that this component version has run. If the component is updated while it is stopped, the update can
                 // then be rolled back to this version.
@@ -172,7 +172,7 @@ internal static class ComponentCommands
             return Reply.Conflict(obstacle);
         }
 
-        var isRollback = write.Returns && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth;
+        var isRollback = write.Returns && transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback;
         if (old is { Deleting: true } && !isRollback)
         {
             return Reply.Conflict(
@@ -247,14 +247,14 @@ internal static class ComponentCommands
         if (
             spec.Name != write.Name
             || SpecJson.Write(spec) != write.SpecJson
-            || (clusterVersion < CommandVersions.Second && spec.Files.Count > 0)
+            || (clusterVersion < FeatureVersions.RenderedFiles && spec.Files.Count > 0)
         )
         {
             return $"the spec of component '{Clip.To(write.Name, Names.MaxName)}' belongs to component "
                 + $"'{Clip.To(spec.Name, Names.MaxName)}', or is not in canonical form; apply it with this version of pryvd";
         }
 
-        return SpecRules.Validate(spec, clusterVersion >= CommandVersions.Second) is [var first, ..]
+        return SpecRules.Validate(spec, clusterVersion >= FeatureVersions.VariablesInSpecs) is [var first, ..]
             ? $"component {spec.Name}, {first.Path}: {first.Message}"
             : null;
     }
@@ -281,14 +281,14 @@ internal static class ComponentCommands
             lastVersion + 1,
             old,
             transaction.State.Running.Assignments,
-            transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+            transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.RestartOnFileChange }
         );
         if (runVersion > lastVersion)
         {
             runVersion = PreviousRun.FindRunVersion(transaction.State.Running, spec, isRollback) ?? runVersion;
         }
 
-        var recordsCreation = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Sixth };
+        var recordsCreation = transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.CreationIndex };
         var item = new Component
         {
             Spec = spec,
@@ -320,7 +320,7 @@ internal static class ComponentCommands
                 old,
                 item,
                 isRollback,
-                transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+                transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback
             ),
         };
         transaction.AddVersion(old, item);

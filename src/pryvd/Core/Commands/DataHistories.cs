@@ -13,7 +13,7 @@ namespace Pryvd.Commands;
 public static class DataHistories
 {
     /// <summary>Whether all nodes run a release that can record the history of an instance's data.</summary>
-    public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
+    public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, FeatureVersions.DataHistory) is null;
 
     /// <summary>
     /// Builds the record that an operator replaced the instance's data. The cluster then treats the new data as unrelated to all
@@ -31,7 +31,7 @@ public static class DataHistories
         };
 
     internal static bool AreRecorded(StateTransaction transaction) =>
-        transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
+        transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.DataHistory };
 
     /// <summary>
     /// Returns the instance's <c>DataHistory</c> record, updated because its standby copy is moving to another node or is being

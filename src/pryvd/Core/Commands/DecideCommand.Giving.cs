@@ -157,7 +157,7 @@ internal static partial class DecideCommand
     private static string? SetStandby(StateTransaction transaction, Decision decision, Assignment old)
     {
         NodeId? standbyNode = decision.NodeId.Length == 0 ? null : new NodeId(decision.NodeId);
-        var isAllowedRemoval = standbyNode is null && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Sixth;
+        var isAllowedRemoval = standbyNode is null && transaction.State.Cluster!.ClusterVersion >= FeatureVersions.StandbyRemoval;
         if (standbyNode == old.Node || !(Standbys.AreSupported(old.Spec) || isAllowedRemoval))
         {
             return $"{old.Instance} has its home on that node, or nothing that could be copied";

@@ -86,14 +86,14 @@ internal static partial class DecideCommand
             ("stop", _, { } assignment) => Stop(transaction, decision, assignment),
             ("remove", { } current, { } assignment) => Remove(transaction, decision, current, assignment),
             (RestartAction, { } current, { } assignment)
-                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => Restart(
+                when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.RollingRestarts => Restart(
                 transaction,
                 decision,
                 current,
                 assignment
             ),
             (VerifyAction, { } current, { } assignment)
-                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => Verify(
+                when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.UpdateVerification => Verify(
                 transaction,
                 decision,
                 current,
@@ -101,27 +101,32 @@ internal static partial class DecideCommand
             ),
             (JobDecision.Move, { } current, { } assignment) when job > 0 => Move(transaction, decision, current, assignment, job),
             (JobDecision.MakePrimary, { } current, { } assignment)
-                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => MakePrimary(
+                when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.Replicas => MakePrimary(
                 transaction,
                 decision,
                 current,
                 assignment
             ),
             (InSyncAction or OutOfSyncAction, _, { } assignment)
-                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Third => Sync(
+                when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.InSyncFollowers => Sync(
                 transaction,
                 decision,
                 assignment
             ),
             (AwaitAction, _, { Role: InstanceRole.Primary } assignment)
-                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Third => RecordFailoverWait(
+                when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.InSyncFollowers => RecordFailoverWait(
                 transaction,
                 decision,
                 assignment
             ),
-            (PortsAction, { } current, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth =>
-                ReassignPorts(transaction, decision, current, assignment),
-            (StandbyAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth =>
+            (PortsAction, { } current, { } assignment)
+                when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.PortReassignment => ReassignPorts(
+                transaction,
+                decision,
+                current,
+                assignment
+            ),
+            (StandbyAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.Standbys =>
                 SetStandby(transaction, decision, assignment),
             (CopyKeptAction, { } wanted, { } assignment) when DataRollbacks.AreRecorded(transaction.State) =>
                 DataRollbackTransactions.RecordCopy(transaction, decision, wanted, assignment),
@@ -290,7 +295,7 @@ internal static partial class DecideCommand
 
     /// <summary>The time from which the timeouts of an update are measured.</summary>
     private static long AssignedAtMs(StateTransaction transaction, Component component) =>
-        component.Spec.Update is null && transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth
+        component.Spec.Update is null && transaction.State.Cluster!.ClusterVersion < FeatureVersions.AutomaticRollback
             ? 0
             : transaction.TimeMs;
 
@@ -328,13 +333,13 @@ internal static partial class DecideCommand
         if (component.RunVersion != old.RunVersion)
         {
             unchanged =
-                transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth
+                transaction.State.Cluster!.ClusterVersion < FeatureVersions.PartialRestarts
                     ? Assignment.NoParts
                     : RuntimeSpec.UnchangedParts(old, component.Spec, component.RunVersion, withFiles: true);
             release = old.Wanted ? Release(transaction, component, old.Instance) : 0;
             unchanged = previous?.RunVersion == component.RunVersion ? previous.Unchanged : unchanged;
             previous =
-                transaction.State.Cluster.ClusterVersion < CommandVersions.Fifth
+                transaction.State.Cluster.ClusterVersion < FeatureVersions.PreviousRuns
                     ? null
                     : PreviousRun.After(transaction.State.Running, old, component.Spec);
         }
@@ -435,7 +440,7 @@ internal static partial class DecideCommand
 
         transaction.MarkAsRun(component);
         var isChanged =
-            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            transaction.State.Cluster!.ClusterVersion >= FeatureVersions.PartialRestarts
             && !old.IsRestartPending(component)
             && transaction.State.Running.StatusOf(old)?.Reason == StatusReason.RestartAwaited;
         transaction.Change(
@@ -513,7 +518,7 @@ internal static partial class DecideCommand
     {
         if (
             old is not { HomeMade: true, Spec.KeepsData: true }
-            || transaction.State.Cluster!.ClusterVersion < CommandVersions.Second
+            || transaction.State.Cluster!.ClusterVersion < FeatureVersions.OrphanedHomes
         )
         {
             return;

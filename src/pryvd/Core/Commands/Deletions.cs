@@ -48,7 +48,7 @@ internal static class Deletions
         }
 
         var deleted = new DeletedComponent(component.Name, component.Version, transaction.Index);
-        var isRetained = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth };
+        var isRetained = transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.DeletionRetention };
         transaction.Remove(
             component,
             !isRetained
@@ -119,7 +119,7 @@ internal static class Deletions
 
     private static void ChangeExpiries(StateTransaction transaction, Func<long, long> change)
     {
-        if (transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth })
+        if (transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.DeletionRetention })
         {
             transaction
                 .State.Running.Deleted.Values.Where(item => item.ExpiresMs > 0)

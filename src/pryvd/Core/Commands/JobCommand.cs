@@ -193,7 +193,7 @@ internal static class JobCommand
     private static long NextId(ClusterState state) =>
         Math.Max(
             state.Jobs.IsEmpty ? 1 : state.Jobs.Keys.Last() + 1,
-            state.Cluster is { ClusterVersion: >= CommandVersions.Fourth } cluster
+            state.Cluster is { ClusterVersion: >= FeatureVersions.EpochsInIds } cluster
                 ? ((cluster.Epoch.Value - Epoch.First.Value) * JobIdsPerEpoch) + 1
                 : 1
         );

@@ -111,7 +111,10 @@ internal static class MemberCommands
             state = keepsState ? was : NodeState.Commissioning;
         }
 
-        if ((!node.Member.IsNone || command.DiskMs > 0) && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth)
+        if (
+            (!node.Member.IsNone || command.DiskMs > 0)
+            && transaction.State.Cluster!.ClusterVersion >= FeatureVersions.OldDiskDetection
+        )
         {
             // The node's disk may have been restored to an older state. Mark its replicas as out of sync, so that they are not
             // promoted to primary and cannot lose writes.

@@ -124,7 +124,7 @@ internal static class NodeCommands
             Condition = NodeRow.ReadCondition(command.Trouble, command.TroubleText),
         };
         if (
-            transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+            transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.QuietCopyCounts }
             && reported with { ReportedTags = node.ReportedTags } == node
             && DiskCopies.DiffersOnlyInCounts(node.ReportedTags, tags)
         )

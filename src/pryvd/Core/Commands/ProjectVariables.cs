@@ -36,7 +36,7 @@ public static class ProjectVariables
 
         // A deleted record counts, because a client may delete the record while the instances are still stopping.
         var isProject = state.Vars.FindAny(new VarName(scope, RecordKey)) is not null;
-        if (state.Cluster!.ClusterVersion < CommandVersions.Sixth || !isPurged || !isProject)
+        if (state.Cluster!.ClusterVersion < FeatureVersions.ProjectVariables || !isPurged || !isProject)
         {
             return;
         }

@@ -20,7 +20,7 @@ internal static class ReplicaLosses
     {
         var state = transaction.State;
         if (
-            state.Cluster is { ClusterVersion: >= CommandVersions.Fifth }
+            state.Cluster is { ClusterVersion: >= FeatureVersions.Incidents }
             && state.Incidents.Count < Incident.MaxCount
             && Find(state, follower, transaction.TimeMs) is { } incident
         )
@@ -31,7 +31,7 @@ internal static class ReplicaLosses
 
     /// <summary>Whether the assignment is a primary that is in a crash loop or has lost its data.</summary>
     public static bool IsFailedPrimary(ClusterState state, Assignment assignment) =>
-        state.Cluster is { ClusterVersion: >= CommandVersions.Fifth }
+        state.Cluster is { ClusterVersion: >= FeatureVersions.Incidents }
         && assignment.Role == InstanceRole.Primary
         && state.Running.StatusOf(assignment) is { State: InstanceState.CrashLoop or InstanceState.DataLost };
 

@@ -88,7 +88,9 @@ internal static class RestoreCommands
     private static void ReplaceIdentity(StateTransaction transaction, BeginRestore command)
     {
         var identity = command.Cluster;
-        var required = command.Backups.Any(backup => backup.Version > 0) ? CommandVersions.Seventh : CommandVersions.Sixth;
+        var required = command.Backups.Any(backup => backup.Version > 0)
+            ? FeatureVersions.RestoredVersions
+            : FeatureVersions.ClusterRestore;
         var cluster = transaction.State.Cluster! with
         {
             Id = identity.ClusterId,

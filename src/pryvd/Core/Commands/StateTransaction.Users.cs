@@ -15,7 +15,7 @@ internal sealed partial class StateTransaction
     /// not store it.
     /// </summary>
     public string? CreationPosition =>
-        State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
+        State.Cluster is { ClusterVersion: >= FeatureVersions.EpochsInIds, Epoch: var epoch } && epoch != Epoch.First
             ? UserTombstoneRow.Position(epoch, Index)
             : null;
 
@@ -32,7 +32,7 @@ internal sealed partial class StateTransaction
     /// </param>
     public void AddTombstone(InstanceId instance, User user, bool isDataPresent = false)
     {
-        if (State.Cluster is not { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch })
+        if (State.Cluster is not { ClusterVersion: >= FeatureVersions.UserTombstones, Epoch: var epoch })
         {
             return;
         }

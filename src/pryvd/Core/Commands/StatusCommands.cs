@@ -113,7 +113,7 @@ internal static class StatusCommands
     {
         var running = transaction.State.Running;
         if (
-            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Sixth
+            transaction.State.Cluster!.ClusterVersion >= FeatureVersions.FirstRunRecord
             && ReleaseSteps.AreIn(assignment.Spec)
             && !RunOnce.AppliesTo(assignment.Spec)
             && running.Components[assignment.Instance.Component] is { Update.Stage: UpdateStage.None } component
@@ -189,7 +189,7 @@ internal static class StatusCommands
         old.State == state
         && (old.ReportedNote != StatusReason.Releasing || record.Note == old.ReportedNote.Word())
         && (
-            transaction.State.Cluster!.ClusterVersion < CommandVersions.Second
+            transaction.State.Cluster!.ClusterVersion < FeatureVersions.StatusPerRun
             || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart)
         );
 

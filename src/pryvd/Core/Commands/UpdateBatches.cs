@@ -12,7 +12,7 @@ internal static class UpdateBatches
     /// <param name="before">The components as they were before the command was applied.</param>
     public static void AfterPut(StateTransaction transaction, ComponentTables before, PutComponent command)
     {
-        if (transaction.State.Cluster!.ClusterVersion < CommandVersions.Fifth)
+        if (transaction.State.Cluster!.ClusterVersion < FeatureVersions.UpdateBatches)
         {
             return;
         }

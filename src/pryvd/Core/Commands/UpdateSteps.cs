@@ -141,7 +141,7 @@ internal static class UpdateSteps
         // A rollback is never itself rolled back automatically, even if the restored version runs the same program as the failed
         // version. Otherwise two versions could roll back to each other forever.
         var stage =
-            restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback
                 ? UpdateStage.Returning
                 : restored.Update.Stage;
         Change(

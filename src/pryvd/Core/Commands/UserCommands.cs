@@ -168,7 +168,7 @@ internal static class UserCommands
             {
                 Home = change.To,
                 Changed = transaction.Index,
-                StoredCreatedAt = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+                StoredCreatedAt = transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.UserTombstones }
                     ? user.CreatedAt
                     : null,
             },

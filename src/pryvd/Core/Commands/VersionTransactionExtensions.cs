@@ -11,7 +11,7 @@ internal static class VersionTransactionExtensions
     /// <param name="previous">The component before the change, or null if it is new.</param>
     public static void AddVersion(this StateTransaction transaction, Component? previous, Component item)
     {
-        if (transaction.State.Cluster is not { ClusterVersion: >= CommandVersions.Second })
+        if (transaction.State.Cluster is not { ClusterVersion: >= FeatureVersions.VersionHistory })
         {
             return;
         }
@@ -43,7 +43,7 @@ internal static class VersionTransactionExtensions
     public static void MarkAsRun(this StateTransaction transaction, Component item)
     {
         if (
-            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback
             && transaction.State.Running.Versions.Find(item.Name, item.Version) is { Outcome: VersionOutcome.Open }
             && HasRun(transaction, item)
             && IsSettled(transaction.State.Running, item)
@@ -84,7 +84,7 @@ internal static class VersionTransactionExtensions
             && HasRun(transaction, previous)
             && (
                 IsSettled(transaction.State.Running, previous)
-                || transaction.State.Cluster!.ClusterVersion < CommandVersions.Third
+                || transaction.State.Cluster!.ClusterVersion < FeatureVersions.SettledOutcomes
             )
                 ? stored with
                 {
@@ -102,7 +102,7 @@ internal static class VersionTransactionExtensions
     {
         var running = transaction.State.Running;
         var healthyForMs =
-            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback
                 ? item.Spec.EffectiveUpdatePolicy.HealthyForMs
                 : 0;
         var wanted = running.Assignments.ForComponent(item.Name).Where(assignment => assignment.Wanted).ToList();

@@ -15,7 +15,7 @@ internal static class LongLeasePlanner
     public static SetLongLeases? Plan(PlanInput input)
     {
         // A node of 0.5 could become the leader, and would not wait for a long lease.
-        if (CommandVersions.FindNodeBehind(input.State, CommandVersions.Sixth) is not null)
+        if (CommandVersions.FindNodeBehind(input.State, FeatureVersions.LongLeases) is not null)
         {
             return null;
         }

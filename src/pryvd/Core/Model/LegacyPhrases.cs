@@ -7,9 +7,6 @@ namespace Pryvd.Model;
 /// </summary>
 public static class LegacyPhrases
 {
-    /// <summary>A phrase in the message that explains why an instance was placed on the node with its data.</summary>
-    public const string DataOnNode = "its data is on node";
-
     /// <summary>
     /// Phrase in the status of an instance that lost its data. It says that the instance's previous node still has a copy.
     /// </summary>
@@ -31,8 +28,6 @@ public static class LegacyPhrases
     /// <summary>Whether the status text of an instance's service (part) says that the service has not started yet.</summary>
     public static bool IsWaitingPart(string detail) =>
         detail.Length == 0 || detail.StartsWith(WaitingPart, StringComparison.Ordinal);
-
-    public static bool SaysDataOnNode(string reason) => reason.Contains(DataOnNode, StringComparison.Ordinal);
 
     /// <summary>Whether the status text of an instance that lost its data mentions a copy newer than the last backup.</summary>
     public static bool SaysNewerData(string detail) =>

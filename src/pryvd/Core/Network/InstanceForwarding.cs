@@ -24,7 +24,7 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
     /// the node could still be downgraded to a daemon that does not know the alternate slot.
     /// </summary>
     public bool SupportsAlternates =>
-        state.Cluster?.ClusterVersion >= CommandVersions.Sixth
+        state.Cluster?.ClusterVersion >= FeatureVersions.ContainerForwarding
         && UsesNodeKernel
         && (2 * Assignment.Spec.PartProcesses.Count()) + ReservedAddresses <= uint.MaxValue >> containers[0].Endpoint.PrefixBits;
 

@@ -20,7 +20,7 @@ internal static class AutoPorts
     )
     {
         var settings = state.Settings;
-        var copies = state.Cluster?.ClusterVersion >= CommandVersions.Sixth ? CopyPorts.For(spec) : [];
+        var copies = state.Cluster?.ClusterVersion >= FeatureVersions.CopyPorts ? CopyPorts.For(spec) : [];
         var allocated = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var taken = spec.Ports.Where(port => port.Fixed is not null).Select(port => port.Fixed!.Value).ToHashSet();
         var next = Math.Max(settings.PortsFirst, after + 1);
@@ -67,7 +67,7 @@ internal static class AutoPorts
                 assignment is { Wanted: true, Ports.Count: > 0 }
                 && builder.Input.Running.StatusOf(assignment) is { Reason: StatusReason.PortTaken } status
                 && status.Restart == assignment.Restart
-                && CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is null
+                && CommandVersions.FindNodeBehind(builder.Input.State, FeatureVersions.PortReassignment) is null
                 && builder.Pool.Find(assignment.Node) is { } slot
             )
             {

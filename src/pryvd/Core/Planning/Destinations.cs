@@ -79,7 +79,7 @@ public static class Destinations
             || standbyNode.Id != requested
             || !CopyPolicy.AcceptsFailover(standbyNode)
             || !FailoverJob.IsUnderWay(state, assignment)
-            || state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth }
+            || state.Cluster is not { ClusterVersion: >= FeatureVersions.FailoverToDrainedNodes }
         )
         {
             return input;

@@ -317,7 +317,7 @@ internal sealed class PlanBuilder
                 placement.IsWithoutData
                     ? $"no node has the instance's data folder. The instance waits on node {home.Node.Name} until you "
                         + "restore its standby or a backup"
-                    : $"{LegacyPhrases.DataOnNode} {home.Node.Name}, and it continues with that data"
+                    : $"its data is on node {home.Node.Name}, and it continues with that data"
             );
             _decisions[^1] = _decisions[^1] with { IsDataOnNode = !placement.IsWithoutData };
             return true;

@@ -85,7 +85,7 @@ internal static class RollingRestart
     /// </summary>
     private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
-        if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Second) is { } behind)
+        if (CommandVersions.FindNodeBehind(builder.Input.State, FeatureVersions.RollingRestarts) is { } behind)
         {
             return (
                 $"node {behind.Name} runs an older version of pryvd, so restart the component manually with 'pryvd "

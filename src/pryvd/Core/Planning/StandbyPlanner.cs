@@ -31,7 +31,7 @@ internal static class StandbyPlanner
             MoveBlockedStandby(builder);
         }
 
-        if (due.Count == 0 || CommandVersions.FindNodeBehind(input.State, CommandVersions.Fourth) is not null)
+        if (due.Count == 0 || CommandVersions.FindNodeBehind(input.State, FeatureVersions.Standbys) is not null)
         {
             return;
         }
@@ -160,7 +160,7 @@ internal static class StandbyPlanner
             return "the instance gets a standby when its data folder has been created";
         }
 
-        if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is { } behind)
+        if (CommandVersions.FindNodeBehind(builder.Input.State, FeatureVersions.Standbys) is { } behind)
         {
             return $"the instance gets a standby when pryvd on node {behind.Name} is upgraded";
         }
@@ -184,7 +184,7 @@ internal static class StandbyPlanner
         if (
             assignment.Standby is not null
             && !Standbys.AreSupported(assignment.Spec)
-            && CommandVersions.FindNodeBehind(input.State, CommandVersions.Sixth) is not null
+            && CommandVersions.FindNodeBehind(input.State, FeatureVersions.StandbyRemoval) is not null
         )
         {
             return false;

@@ -18,7 +18,8 @@ public static class Succession
     /// Whether all nodes can track which followers are in sync; version 0.2 cannot. Without this tracking, the most up-to-date
     /// healthy replica replaces a failed primary.
     /// </summary>
-    public static bool IsSyncTracked(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Third) is null;
+    public static bool IsSyncTracked(ClusterState state) =>
+        CommandVersions.FindNodeBehind(state, FeatureVersions.InSyncFollowers) is null;
 
     /// <summary>Whether the replica is running, replicates, and is on a responsive node.</summary>
     public static bool IsAvailable(ClusterState state, Assignment copy) =>

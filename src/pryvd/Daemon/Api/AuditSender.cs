@@ -25,7 +25,7 @@ internal sealed class AuditSender(NodeHost host, ClusterSession session, LeaderC
     private readonly Dictionary<NodeId, HashSet<long>> _copied = [];
 
     /// <summary>Whether records can enter the state without raising the cluster version.</summary>
-    public static bool IsReplicated(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Sixth;
+    public static bool IsReplicated(ClusterState state) => state.Cluster?.ClusterVersion >= FeatureVersions.AuditRecords;
 
     public static void Register(LeaderCalls calls, NodeHost host) =>
         calls.Register<RecordAudit, WriteReply>(Method, async (command, actor, _) =>
@@ -109,7 +109,7 @@ internal sealed class AuditSender(NodeHost host, ClusterSession session, LeaderC
         var own = pending.FindAll(entry => entry.Node == session.NodeName);
         var copies =
             from node in state.Nodes.Active
-            where node is { IsUnresponsive: false, CommandVersion: >= CommandVersions.Sixth }
+            where !node.IsUnresponsive
             where node.Id.Value != session.NodeId && session.IsVoter(node.Id.Value)
             select CopyAsync(node, own);
         return (await Task.WhenAll(copies)).Contains(true);

@@ -222,11 +222,6 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
                 return await FindHereAsync(host, request, context.CancellationToken);
             }
 
-            if (opensRepository && node.CommandVersion < CommandVersions.Fourth)
-            {
-                return new FindPlaceReply { Unknown = { node.Name } };
-            }
-
             return await session
                 .Channels.Client(node.Id.Value, node.Address)
                 .FindPlaceAsync(

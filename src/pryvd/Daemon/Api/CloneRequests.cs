@@ -1,5 +1,4 @@
 using Pryv.V1;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -34,11 +33,6 @@ internal static class CloneRequests
     public static PlanCloneReply Plan(ClusterState state, CreateCloneRequest request)
     {
         var parsed = Parse(state, request);
-        if (CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is { } old)
-        {
-            throw Errors.Conflict($"A clone needs pryvd 0.5 on all nodes. Upgrade node {old.Name} first.");
-        }
-
         if (Clones.FindNameConflict(state.Running, parsed.Name) is { } conflict)
         {
             throw Errors.Conflict($"No clone was created: {conflict}.");

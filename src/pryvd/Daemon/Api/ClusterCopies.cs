@@ -48,10 +48,9 @@ internal static class ClusterCopies
                 .ListCopiesAsync(request, deadline: DateTime.UtcNow + timeout, cancellationToken: cancel);
             return new CopyList([.. reply.Copies.Select(info => CopyMessages.FromProto(info, node.Id))], []);
         }
-        catch (RpcException failure) when (!cancel.IsCancellationRequested)
+        catch (RpcException) when (!cancel.IsCancellationRequested)
         {
-            var reason = failure.StatusCode == StatusCode.Unimplemented ? UnlistedReason.OldVersion : UnlistedReason.NoAnswer;
-            return new CopyList([], [new UnlistedNode(node.Id, node.Name, reason)]);
+            return new CopyList([], [new UnlistedNode(node.Id, node.Name, UnlistedReason.NoAnswer)]);
         }
     }
 }

@@ -315,15 +315,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             Spec = spec,
             SpecJson = json,
             Version = version,
-            RunVersion = Model.Components.RuntimeSpec.VersionOf(
-                spec,
-                version,
-                old,
-                state.Running.Assignments,
-                CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
-            ),
+            RunVersion = Model.Components.RuntimeSpec.VersionOf(spec, version, old, state.Running.Assignments, withFiles: true),
             Stopped = old?.Stopped ?? false,
-            Created = old?.Created ?? (CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is null ? long.MaxValue : 0),
+            Created = old?.Created ?? long.MaxValue,
             Deleting = false,
             Changed = old?.Changed ?? Pryv.Consensus.LogIndex.Zero,
         };

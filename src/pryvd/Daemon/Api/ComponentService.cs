@@ -3,7 +3,6 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
-using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
@@ -57,7 +56,7 @@ internal sealed class ComponentService(
             DeleteMethod,
             "component delete",
             request => request.RequestId,
-            (request, envelope) => envelope.DeleteComponent = Delete(request)
+            (request, envelope) => envelope.DeleteComponent = ComponentRequests.Delete(request)
         );
     }
 
@@ -303,7 +302,6 @@ internal sealed class ComponentService(
         }
     }
 
-    /// <summary>A leader of 0.5 would ignore the variables of a project, so all nodes must be upgraded.</summary>
     private async Task<(Model.ClusterState State, Model.Actor Actor)> BeginProjectCallAsync(
         string project,
         ServerCallContext context
@@ -313,7 +311,6 @@ internal sealed class ComponentService(
         (context as CheckedCall)?.Permit.Operate(project);
         InstanceNode.RequireOperator(host.RequireSession());
         var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
-        UpgradedCluster.Require(view.State, CommandVersions.Sixth);
         return (view.State, Caller.Identify(context, host.RequireSession().NodeName));
     }
 
@@ -380,24 +377,6 @@ internal sealed class ComponentService(
             Versions = { reply.Versions },
             DeletedSecrets = { envelope.PutComponent.DeleteVars?.Deletes.Select(item => item.Key) ?? [] },
         };
-    }
-
-    /// <summary>
-    /// Builds the delete command. If any node still runs pryvd 0.3, the component's data is retained indefinitely, which is the
-    /// behavior of that version.
-    /// </summary>
-    private DeleteComponent Delete(DeleteComponentRequest request)
-    {
-        var command = ComponentRequests.Delete(request);
-        if (
-            command.Data == DataRetention.Expires.Word()
-            && CommandVersions.FindNodeBehind(host.RequireStore().Read().State, CommandVersions.Fourth) is not null
-        )
-        {
-            command.Data = "";
-        }
-
-        return command;
     }
 
     private static RpcException NotFound(string name) =>

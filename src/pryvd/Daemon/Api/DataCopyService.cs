@@ -160,11 +160,6 @@ internal sealed class DataCopyService(
             );
         }
 
-        if (state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < CommandVersions.Fifth) is { } old)
-        {
-            throw Errors.Conflict($"Restoring a copy needs pryvd 0.5 on all nodes. Upgrade node {old.Name} first.");
-        }
-
         var instance = Restores.TargetOf(state, copy.Instance!.Value.First).Instance;
         var cause = request.Cause.Length > 0 ? request.Cause : RestoreCause;
         await _rehoming.EnsureAsync(instance, to: "", cause, mayLeave: false, context);

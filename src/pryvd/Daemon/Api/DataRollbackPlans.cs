@@ -32,13 +32,6 @@ internal static class DataRollbackPlans
             return null;
         }
 
-        if (CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is { } node)
-        {
-            return $"Node {node.Name} runs a pryvd version older than 0.5, so the data of {spec.Name} is copied when the "
-                + "update starts. If the new version fails, all writes since that copy are lost, including writes accepted "
-                + "by the current version.";
-        }
-
         var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
         return $"Each instance of {spec.Name} is stopped while its last changes are copied{hook}. If the new version fails, "
             + "the data is rolled back, and the new version's writes are kept in a separate copy.";

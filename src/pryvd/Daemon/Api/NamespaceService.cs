@@ -115,11 +115,6 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
         }
 
         var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
-        if (CommandVersions.FindNodeBehind(view.State, NamespaceSetting.Since) is { } node)
-        {
-            throw Errors.Conflict($"Namespaces need pryvd 0.6 on all nodes. Upgrade node {node.Name} first.");
-        }
-
         return (await writes.SendAsync<WriteReply>(request, $"namespace/{name}", context), view.State);
     }
 

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Alerts;
-using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -120,7 +119,6 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
     private static string? FindObstacle(Node node) =>
         node switch
         {
-            { CommandVersion: < CommandVersions.Fifth } => $"{node.Name} runs pryvd {node.Version}; upgrade it first",
             { IsUnresponsive: true } => $"{node.Name} is {node.State.Word()}, so it cannot be checked; see 'pryvd status'",
             _ when NetworkChecks.IsLoopback(node.Host) =>
                 $"{node.Name} has the loopback address {node.Host}; every node needs a machine and an address of its own",

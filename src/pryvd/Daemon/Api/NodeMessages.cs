@@ -31,15 +31,8 @@ internal static class NodeMessages
         message.Duties.Add(Duties.ForNode(node).Select(duty => duty.Word()));
         var tags = node.ReportedTags.Without([EncryptionTag.Key]).With(node.Tags);
         message.Tags.Add(LegacyWarningTags.Hide(DiskCopies.StripInternalTags(tags)).Items.ToDictionary());
-        if (node.EffectiveTags.Items.GetValueOrDefault(EncryptionTag.Key) == EncryptionTag.Yes)
-        {
-            message.DiskEncrypted = EncryptionTag.Yes;
-        }
-        else if (node.CommandVersion >= CommandVersions.Sixth)
-        {
-            message.DiskEncrypted = EncryptionTag.No;
-        }
-
+        var isEncrypted = node.EffectiveTags.Items.GetValueOrDefault(EncryptionTag.Key) == EncryptionTag.Yes;
+        message.DiskEncrypted = isEncrypted ? EncryptionTag.Yes : EncryptionTag.No;
         return message;
     }
 

@@ -49,7 +49,7 @@ internal sealed class NodePrograms(NodeHost host, TestProgramsRequest request, C
                 .Channels.Client(node.Id.Value, node.Address)
                 .TestProgramsAsync(request, deadline: DateTime.UtcNow + ProgramPreflight.Timeout, cancellationToken: cancel);
         }
-        catch (RpcException skipped) when (skipped.StatusCode is StatusCode.Unimplemented or StatusCode.Unavailable)
+        catch (RpcException skipped) when (skipped.StatusCode == StatusCode.Unavailable)
         {
             return new TestProgramsReply();
         }

@@ -170,15 +170,11 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         };
     }
 
-    /// <summary>Builds the command for a node action. Draining runs as a job once all nodes support jobs.</summary>
+    /// <summary>Builds the command for a node action. Draining runs as a job.</summary>
     private void Operate(OperateNodeRequest request, CommandEnvelope envelope)
     {
         var state = State;
-        if (
-            request.Action == NodeActions.Drain
-            && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null
-            && state.Nodes.Find(request.Node) is { IsRemoved: false } node
-        )
+        if (request.Action == NodeActions.Drain && state.Nodes.Find(request.Node) is { IsRemoved: false } node)
         {
             if (!request.AcceptLoss)
             {

@@ -71,10 +71,6 @@ internal sealed class PortService(NodeHost host, AuditLog audit) : Ports.PortsBa
                 await client.JoinAsync(Duplex.Over(call.ResponseStream, call.RequestStream), cancel);
             }
         }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
-        {
-            throw Errors.Conflict($"Node {node.Name}, which hosts {target.Instance}, needs pryvd 0.6 to forward ports.");
-        }
         catch (Exception failure) when (failure is IOException or RpcException { StatusCode: StatusCode.Unavailable })
         {
             var reason = (failure as RpcException)?.Status.Detail ?? failure.Message;

@@ -83,7 +83,6 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
         var actor = Caller.Identify(context, session.NodeName);
         InstanceNode.RequireOperator(session);
         await Reads.ConfirmAsync(session, context);
-        UpgradedCluster.Require(State, CommandVersions.Sixth);
         var reply = new RestoreDataReply();
         var sources = request.Sources.Count > 0 ? [.. request.Sources] : await ChooseAsync(request, reply, context);
         var target = request.To.Length > 0 ? $" to {request.To}" : "";

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Pryv.Internal.V1;
 using Pryv.V1;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
@@ -59,15 +58,13 @@ internal static class VersionMessages
             return "its data is deleted; offline nodes delete their copies as soon as they are back.";
         }
 
-        return CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"its last version and its data stay until "
-                    + $"{DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} "
-                    + $"UTC. 'pryvd component rollback {command.Name}' restores both, and "
-                    + $"'pryvd component delete {command.Name} --purge' deletes them now."
-            )
-            : "its data stays on its nodes until you delete it. Once all nodes run this version of pryvd, deleted components can be restored.";
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"its last version and its data stay until "
+                + $"{DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} "
+                + $"UTC. 'pryvd component rollback {command.Name}' restores both, and "
+                + $"'pryvd component delete {command.Name} --purge' deletes them now."
+        );
     }
 
     /// <summary>Returns the deleted components that a rollback can restore.</summary>

@@ -128,14 +128,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             );
         }
 
-        var diskMs = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null
-            ? request.DiskMs
-            : 0;
         var isObserver = node.Member.IsNone && !request.Candidate;
         var member =
-            isObserver && diskMs == 0
+            isObserver && request.DiskMs == 0
                 ? ""
-                : await ReadmitAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor);
+                : await ReadmitAsync(session, node, request, isObserver ? "" : request.NewMember, request.DiskMs, actor);
         var answer = new RejoinReply
         {
             ClusterId = session.Identity.Cluster.ClusterId,

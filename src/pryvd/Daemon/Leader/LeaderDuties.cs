@@ -117,7 +117,7 @@ internal sealed class LeaderDuties(
         await TryAsync("addresses and duties", () => SyncMembersAsync(state));
         await TryAsync("members that left", RemoveDepartedMembersAsync);
         await TryAsync("unfinished joins", () => ExpireJoinsAsync(state));
-        await TryAsync("the cluster's time", () => SetTimeBackAsync(state));
+        await TryAsync("the cluster's time", SetTimeBackAsync);
         await TryAsync("promotion", () => _promotion.RunAsync(state));
         await TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
         await TryAsync("expired namespaces", DeleteExpiredNamespacesAsync);
@@ -154,9 +154,9 @@ internal sealed class LeaderDuties(
     /// Sets the cluster time back if the nodes' clocks are far behind it. New commands use the corrected time immediately. The
     /// time stored in the cluster state changes when the SetTimeBack command is applied.
     /// </summary>
-    private async Task SetTimeBackAsync(ClusterState state)
+    private async Task SetTimeBackAsync()
     {
-        if (session.Time.BackToMs is { } correctMs && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null)
+        if (session.Time.BackToMs is { } correctMs)
         {
             session.Time.SetFromLeader(correctMs);
             await ProposeAsync("the nodes' clocks are behind the cluster's time", e =>

@@ -27,11 +27,9 @@ internal sealed class UserTombstonePruner(MemberSession session)
             return;
         }
 
-        var before =
-            CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
-            && RetentionSpan.MaxRetention(BackupSettings.From(state.Vars)) is { } maxRetention
-                ? session.Time.NowMs - (long)maxRetention.TotalMilliseconds
-                : 0;
+        var before = RetentionSpan.MaxRetention(BackupSettings.From(state.Vars)) is { } maxRetention
+            ? session.Time.NowMs - (long)maxRetention.TotalMilliseconds
+            : 0;
         var old = before > 0 ? session.Store.Users.RemovedBefore(before, Limits.WritesInCommand) : [];
         if (old.Count == 0)
         {

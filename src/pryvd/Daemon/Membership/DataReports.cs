@@ -66,7 +66,7 @@ internal static class DataReports
     {
         var state = session.Store.Read().State;
         var hasLeader = session.Leads || (session.Leader is not null && session.LeaderSilence < StartCheck.ReminderInterval);
-        if (DataHistories.AreKnown(state) && (hasLeader || assignment.Standby is not null))
+        if (hasLeader || assignment.Standby is not null)
         {
             await CallAsync(leader, session, ReplacementMethod, DataHistories.Replacement(state, assignment, reason), cancel);
         }

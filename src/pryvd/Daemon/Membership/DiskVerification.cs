@@ -3,7 +3,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
@@ -155,7 +154,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return;
         }
 
-        if (isOld && DataHistories.AreKnown(state))
+        if (isOld)
         {
             host.Logger.LogWarning(
                 "This disk was restored from an old image: an instance's standby on another node has newer data"

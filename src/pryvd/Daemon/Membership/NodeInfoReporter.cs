@@ -104,7 +104,7 @@ internal sealed class NodeInfoReporter(
         }
 
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
-        if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
+        if (!(session.Store.Read().State.Cluster?.ClusterVersion >= FeatureVersions.NodeWarnings))
         {
             // Below cluster version 5, warnings are stored as tags. A warning must not raise the version.
             (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
@@ -166,15 +166,13 @@ internal sealed class NodeInfoReporter(
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// Returns the disk problem that the node should report, or null if some nodes are too old for such reports. The problem's
+    /// Returns the disk problem that the node should report, or null. The problem's
     /// text contains numbers that change constantly. To limit writes, the text is refreshed only occasionally, unless the kind of
     /// problem changes.
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {
-        var now = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null
-            ? host.Condition
-            : null;
+        var now = host.Condition;
         if (now?.Kind == node.Condition?.Kind && Stopwatch.GetElapsedTime(_conditionReportedAt) < ConditionRefreshInterval)
         {
             return node.Condition;

@@ -30,7 +30,7 @@ internal static class LastLeaderFile
         new("recording the last contact with a leader", Interval, () => Update(session)) { DelaysFirstRun = true };
 
     /// <summary>Release 0.5 does not write the file below cluster version 5, so a gap proves nothing there.</summary>
-    private static bool IsKept(ClusterState state) => state.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
+    private static bool IsKept(ClusterState state) => state.Cluster is { ClusterVersion: >= FeatureVersions.OldDiskRecords };
 
     private static void Update(MemberSession session)
     {

@@ -126,7 +126,7 @@ public sealed class HistoryRetentionTests
 
     private void Apply(Pryv.Internal.V1.CommandEnvelope envelope)
     {
-        envelope.Version = CommandVersions.Fifth;
+        envelope.Version = FeatureVersions.DataHistory;
         var reply = _records.Apply(envelope);
         Assert.True(reply.Code == ReplyCodes.Ok && reply.Refused.Count == 0, $"{reply}");
     }

@@ -246,7 +246,7 @@ public sealed class CloneJobTests
 
     private void Apply(Pryv.Internal.V1.CommandEnvelope envelope)
     {
-        envelope.Version = CommandVersions.Fifth;
+        envelope.Version = CommandVersions.Known;
         var reply = _records.Apply(envelope);
         Assert.True(reply.Code == ReplyCodes.Ok && reply.Refused.Count == 0, $"{reply}");
     }

@@ -97,7 +97,7 @@ public sealed record NodeAssignments(
                     )
                     .Select(program => program.Instance),
             ],
-            RecordsNotes = state.Cluster?.ClusterVersion >= Commands.CommandVersions.Fifth,
+            RecordsNotes = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.StatusReasons,
         };
     }
 

@@ -9,9 +9,6 @@ public enum UnlistedReason
 {
     NoAnswer,
 
-    /// <summary>The node runs a version before 0.5, which cannot list its data copies.</summary>
-    OldVersion,
-
     /// <summary>The node was removed from the cluster. The machine may still store instance data.</summary>
     Removed,
 }

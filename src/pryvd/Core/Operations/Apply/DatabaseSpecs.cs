@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
@@ -18,17 +17,13 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     {
         var current = state.Running.Components.GetValueOrDefault(spec.Name);
         var before = current is null ? [] : current.Spec.WithAllParts().ProcessSpecs;
-        if (CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is null)
-        {
-            spec =
-                spec.Parts.Count == 0
-                    ? WithMajor(spec, before)
-                    : spec with
-                    {
-                        Parts = [.. spec.Parts.Select(part => WithMajor(part, before))],
-                    };
-        }
-
+        spec =
+            spec.Parts.Count == 0
+                ? WithMajor(spec, before)
+                : spec with
+                {
+                    Parts = [.. spec.Parts.Select(part => WithMajor(part, before))],
+                };
         RequireSameMajor(spec, current);
         spec = SeparateParts.Split(state.Running, spec);
         foreach (var part in spec.DatabaseParts().Where(IsResolved))

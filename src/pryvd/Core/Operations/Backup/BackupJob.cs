@@ -303,7 +303,7 @@ public static class BackupJob
                 ) with
                 {
                     Saved = UserOf(name) is null ? [name] : [],
-                    SavedDataMs = CommandVersions.FindNodeBehind(input.State, CommandVersions.Known) is null
+                    SavedDataMs = CommandVersions.FindNodeBehind(input.State, FeatureVersions.BackupDataTime) is null
                         ? job.Get(BeganMs)
                         : 0,
                 },

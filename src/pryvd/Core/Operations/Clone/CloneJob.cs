@@ -93,7 +93,8 @@ public static class CloneJob
 
     /// <summary>Until 0.8: returns why the project cannot be cloned yet, or null. A node of 0.6 mixes up two databases.</summary>
     public static string? FindOlderNode(ClusterState state, ComponentSpec original) =>
-        original.DatabaseParts().Count() > 1 && CommandVersions.FindNodeBehind(state, CommandVersions.Known) is { } node
+        original.DatabaseParts().Count() > 1
+        && CommandVersions.FindNodeBehind(state, FeatureVersions.ClonesWithSeveralDatabases) is { } node
             ? $"a clone with several databases needs pryvd 0.7 on all nodes, so upgrade node {node.Name} first"
             : null;
 

@@ -9,8 +9,7 @@ using Component = Pryv.V1.Component;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Applies <see cref="CopyPolicy.ChooseForRestore"/> to all instances of a request. The inputs are messages of the API, so that
-/// the command line can make the same plan for a daemon of 0.5.
+/// Applies <see cref="CopyPolicy.ChooseForRestore"/> to all instances of a request.
 /// </summary>
 public sealed class RestorePlanner(
     RestoreDataRequest request,

@@ -30,7 +30,7 @@ public static class FrozenUsers
     /// </summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
     {
-        if (CommandVersions.FindNodeBehind(input.State, CommandVersions.Fifth) is not null)
+        if (CommandVersions.FindNodeBehind(input.State, FeatureVersions.ThawAfterFailover) is not null)
         {
             return null;
         }

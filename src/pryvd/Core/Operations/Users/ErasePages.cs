@@ -16,10 +16,7 @@ public static class ErasePages
     /// </summary>
     public static readonly JobField<string> Cursor = JobField.Text("after");
 
-    /// <summary>
-    /// If more pages follow, the last line of a page starts with this prefix. A leader older than version 0.5 does not know about
-    /// paging, and shows that line as an item with an unknown expiry time.
-    /// </summary>
+    /// <summary>If more pages follow, the last line of a page starts with this prefix.</summary>
     private const string MorePrefix = "00 ";
 
     /// <summary>
@@ -48,9 +45,8 @@ public static class ErasePages
 
     /// <summary>Parses one page of a node's response.</summary>
     /// <param name="answer">The node's response.</param>
-    /// <param name="node">The name of the responding node.</param>
     /// <returns>The lines, and the cursor for the next page, which is empty after the last page.</returns>
-    public static (IReadOnlyList<string> Lines, string Cursor) Read(string answer, string node)
+    public static (IReadOnlyList<string> Lines, string Cursor) Read(string answer)
     {
         var lines = answer.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines is [.., var last, var marker] && marker.StartsWith(MorePrefix, StringComparison.Ordinal))
@@ -58,11 +54,7 @@ public static class ErasePages
             return (lines[..^1], last);
         }
 
-        // Nodes before version 0.5 truncate long responses instead of paging them. If the response has the maximum length,
-        // replace its cut-off last line with a notice.
-        return answer.Length < Job.MaxMessage - 1
-            ? (lines, "")
-            : ([.. lines[..^1], $"0 further copies, which the old version of pryvd on {node} cannot report"], "");
+        return (lines, "");
     }
 
     private static string DescriptionOf(string line) => line.TrimStart("0123456789".ToCharArray());

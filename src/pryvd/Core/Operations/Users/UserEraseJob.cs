@@ -200,12 +200,7 @@ public static class UserEraseJob
         );
         return result.Outcome switch
         {
-            StepOutcome.Done => TakeBackups(
-                result.Job!,
-                input.ResultOf(job.Work!)!.Detail,
-                NameOf(input, job.Work!.Node),
-                input.NowMs
-            ),
+            StepOutcome.Done => TakeBackups(result.Job!, input.ResultOf(job.Work!)!.Detail, input.NowMs),
             StepOutcome.Halt => StepResult.Done(job.Message) with
             {
                 Job = AddRemaining(
@@ -266,7 +261,7 @@ public static class UserEraseJob
         );
         if (result.Outcome == StepOutcome.Done)
         {
-            var (lines, cursor) = ErasePages.Read(input.ResultOf(job.Work!)!.Detail, node.Name);
+            var (lines, cursor) = ErasePages.Read(input.ResultOf(job.Work!)!.Detail);
             var nextIndex = cursor.Length == 0 ? next : result.Job!.With(ErasePages.Cursor, cursor);
             return StepResult.Wait(job.Message) with { Job = RecordCleanupResult(nextIndex, lines, input.NowMs) };
         }
@@ -347,9 +342,9 @@ public static class UserEraseJob
 
     /// <summary>Records the result of deleting the user's backups.</summary>
     /// <param name="answer">The number of deleted backups, followed by one page of the remaining backups.</param>
-    private static StepResult TakeBackups(Job job, string answer, string node, long nowMs)
+    private static StepResult TakeBackups(Job job, string answer, long nowMs)
     {
-        var (lines, cursor) = ErasePages.Read(answer, node);
+        var (lines, cursor) = ErasePages.Read(answer);
         if (lines is [not "0" and var count, ..])
         {
             job = Add(job, Deleted, nowMs, $"{count} {(count == "1" ? "backup" : "backups")} of {job.Get(UserText)}");

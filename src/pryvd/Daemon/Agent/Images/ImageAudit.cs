@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Artifacts;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Projects;
 using Pryvd.Sessions;
@@ -24,7 +23,7 @@ internal sealed class ImageAudit(ClusterSession session, ArtifactStore store)
         ).ToList();
         _isComplete.Keys.Except(users.Select(user => user.Sha256)).ToList().ForEach(unused => _isComplete.Remove(unused));
         var warnings = users
-            .Where(user => IsIncomplete(user.Sha256) && CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is null)
+            .Where(user => IsIncomplete(user.Sha256))
             .Select(user => new NodeWarning(NodeWarningKind.ImageIncomplete, user.Component) { Detail = user.Image })
             .ToList();
         session.Problems.RemoveWhere(warning => warning.Kind == NodeWarningKind.ImageIncomplete && !warnings.Contains(warning));

@@ -82,7 +82,8 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
             }
 
             lastError = error;
-            var isReported = error.Length > 0 && session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Sixth;
+            var isReported =
+                error.Length > 0 && session.Store.Read().State.Cluster?.ClusterVersion >= FeatureVersions.ContainerForwarding;
             session.Problems.Set(
                 ProblemKey,
                 isReported ? new NodeWarning(NodeWarningKind.ForwardingFailed) { Detail = error } : null

@@ -71,7 +71,7 @@ internal sealed class FailoverPreparer(AgentContext context)
 
     private void ReportObstacles(ClusterState state, List<Assignment> standbys)
     {
-        var isSupported = state.Cluster?.ClusterVersion >= CommandVersions.Sixth;
+        var isSupported = state.Cluster?.ClusterVersion >= FeatureVersions.StandbyReadiness;
         var blocked = new HashSet<string>(StringComparer.Ordinal);
         foreach (var assignment in standbys.Where(assignment => isSupported && assignment.Spec.Home == HomePolicy.Standby))
         {

@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Peers.Addresses;
@@ -125,15 +124,15 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
             Read(log, proxy.Instance.ToString(), state);
         }
 
-        ReportFailingRoutes(state);
+        ReportFailingRoutes();
     }
 
-    private void ReportFailingRoutes(ClusterState state)
+    private void ReportFailingRoutes()
     {
         var failing = stats.Outcomes.FindFailing();
         var problems = context.Session.Problems;
         problems.RemoveWhere(warning => warning.Kind == NodeWarningKind.RouteFailing && !failing.Contains(warning.Subject));
-        foreach (var route in failing.Where(_ => CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is null))
+        foreach (var route in failing)
         {
             problems.Set($"route {route}", new NodeWarning(NodeWarningKind.RouteFailing, route));
         }

@@ -123,7 +123,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         // Write the alert history only if the cluster version already supports it. Raising the version just for this would
         // prevent a downgrade.
-        var mayRecord = state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
+        var mayRecord = state.Cluster?.ClusterVersion >= FeatureVersions.Incidents;
         if (items.Count == 0 && !mayRecord)
         {
             return;

@@ -1,5 +1,4 @@
 using Pryv.V1;
-using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Model;
 using Pryvd.Rpc;
@@ -20,7 +19,6 @@ internal static class RotateKeysRequests
     /// <exception cref="Grpc.Core.RpcException">A rotation cannot start now.</exception>
     public static PlanKeyRotationReply Plan(ClusterState state, PlanKeyRotationRequest request)
     {
-        RequireUpgraded(state);
         if (RotateKeysJob.FindOpen(state) is { } job)
         {
             throw Errors.Conflict($"Job {job.Id} is already rotating the keys; 'pryvd job watch {job.Id}' follows it.");
@@ -31,7 +29,6 @@ internal static class RotateKeysRequests
 
     private static Job CreateJob(ClusterState state, RotateKeysRequest request)
     {
-        RequireUpgraded(state);
         try
         {
             if (!request.RecoveryPublicKey.IsEmpty)
@@ -45,17 +42,6 @@ internal static class RotateKeysRequests
         }
 
         return RotateKeysJob.Create(request.RecoveryPublicKey);
-    }
-
-    private static void RequireUpgraded(ClusterState state)
-    {
-        if (CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is { } older)
-        {
-            throw Errors.Conflict(
-                $"Keys can be rotated only when all nodes run pryvd 0.6 or later, and {older.Name} runs "
-                    + $"{CommandVersions.ReleaseOf(older)}. Nothing was changed. Run 'pryvd cluster upgrade' first."
-            );
-        }
     }
 
     private static IEnumerable<string> Effects(ClusterState state)

@@ -1,5 +1,4 @@
 using Pryv.V1;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
@@ -57,11 +56,6 @@ internal static class MoveRequest
         if (request.MaxDowntimeMs is < 0 or > MaxRetentionMs)
         {
             throw Errors.Invalid("The maximum downtime must be 0 to 366 days.");
-        }
-
-        if (request.MaxDowntimeMs > 0 && CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is { } old)
-        {
-            throw Errors.Conflict($"A limit on the downtime needs pryvd 0.6 on all nodes. Upgrade node {old.Name} first.");
         }
 
         if (request.FromStandby)

@@ -1,5 +1,4 @@
 using Pryv.V1;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
@@ -17,13 +16,6 @@ internal static class UserEraseRequest
     public static Job CreateJob(ClusterState state, StoredUsers users, EraseUserRequest request)
     {
         var (name, component) = (UserRequests.Name(request.Name), UserRequests.Component(state, request.Component));
-        if (CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is { } behind)
-        {
-            throw Errors.Conflict(
-                $"This needs pryvd 0.4 on all nodes, but {behind.Name} runs an older version. Nothing was deleted."
-            );
-        }
-
         var known = users.Get(component, name.Key);
         List<InstanceId> instances =
         [

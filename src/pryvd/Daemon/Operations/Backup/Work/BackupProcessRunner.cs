@@ -86,7 +86,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         if (exit.ExitCode == BackupProcess.InconsistentExitCode)
         {
             request.ResultCode = WorkResult.InconsistentBackup;
-            return State.Cluster is { ClusterVersion: >= CommandVersions.Fifth }
+            return State.Cluster is { ClusterVersion: >= FeatureVersions.ReplyWording }
                 ? lastLine
                 : lastLine.Replace(BackupSettings.Inconsistent, LegacyPhrases.InconsistentBackup, StringComparison.Ordinal);
         }

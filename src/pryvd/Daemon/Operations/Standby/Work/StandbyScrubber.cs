@@ -38,10 +38,7 @@ internal sealed class StandbyScrubber(AgentContext context)
     public static IEnumerable<NodeWarning> Warnings(AgentContext context, IEnumerable<DataCopy> copies)
     {
         var state = context.Session.Store.Read().State;
-        if (
-            !(state.Cluster?.ClusterVersion >= CommandVersions.Fifth)
-            || CommandVersions.FindNodeBehind(state, CommandVersions.Sixth) is not null
-        )
+        if (!(state.Cluster?.ClusterVersion >= FeatureVersions.NodeWarnings))
         {
             yield break;
         }

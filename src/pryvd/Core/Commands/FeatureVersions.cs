@@ -1,0 +1,68 @@
+namespace Pryvd.Commands;
+
+/// <summary>
+/// The cluster version from which each feature has its effect. The number of a released feature never changes, and its checks in
+/// command handlers stay, because stored logs must replay identically.
+/// </summary>
+public static class FeatureVersions
+{
+    // Release 0.2
+    public const uint Jobs = 2;
+    public const uint OrphanedHomes = 2;
+    public const uint RenderedFiles = 2;
+    public const uint Replicas = 2;
+    public const uint RollingRestarts = 2;
+    public const uint StatusPerRun = 2;
+    public const uint TimeCorrection = 2;
+    public const uint UpdateVerification = 2;
+    public const uint VariablesInSpecs = 2;
+    public const uint VersionHistory = 2;
+
+    // Release 0.3
+    public const uint InSyncFollowers = 3;
+    public const uint SettledOutcomes = 3;
+
+    // Release 0.4
+    public const uint AutomaticRollback = 4;
+    public const uint DeletionRetention = 4;
+    public const uint EpochsInIds = 4;
+    public const uint OldDiskDetection = 4;
+    public const uint PartialRestarts = 4;
+    public const uint PortReassignment = 4;
+    public const uint QuietCopyCounts = 4;
+    public const uint RestartOnFileChange = 4;
+    public const uint Standbys = 4;
+    public const uint UserTombstones = 4;
+
+    // Release 0.5
+    public const uint DataHistory = 5;
+    public const uint DataRollbackRecords = 5;
+    public const uint FailoverToDrainedNodes = 5;
+    public const uint Incidents = 5;
+    public const uint NodeWarnings = 5;
+    public const uint OldDiskRecords = 5;
+    public const uint PreviousRuns = 5;
+    public const uint ReplyWording = 5;
+    public const uint RunRecordedAtStop = 5;
+    public const uint StatusReasons = 5;
+    public const uint ThawAfterFailover = 5;
+    public const uint UpdateBatches = 5;
+
+    // Release 0.6
+    public const uint AuditRecords = 6;
+    public const uint ClusterRestore = 6;
+    public const uint ContainerForwarding = 6;
+    public const uint CopyPorts = 6;
+    public const uint CreationIndex = 6;
+    public const uint FirstRunRecord = 6;
+    public const uint LongLeases = 6;
+    public const uint Namespaces = 6;
+    public const uint ProjectVariables = 6;
+    public const uint StandbyReadiness = 6;
+    public const uint StandbyRemoval = 6;
+
+    // Release 0.7
+    public const uint BackupDataTime = 7;
+    public const uint ClonesWithSeveralDatabases = 7;
+    public const uint RestoredVersions = 7;
+}
