@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json;
@@ -29,6 +30,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     // The word that appears in the error message of both Docker and podman when no subnet is free.
     private const string PoolErrorKeyword = "pool";
+
+    // The subnet that the engine had chosen, of which the network uses only a part.
+    private const string BlockLabel = "pryvd.block";
 
     private const string ProjectLabel = "com.docker.compose.project";
 
@@ -190,21 +194,27 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     private JsonElement? FindOverlapping(string range)
     {
         var wanted = IPNetwork.Parse(range);
-        var id = (engine.Find("/networks")?.EnumerateArray().Where(HasRange) ?? [])
+        var id = ListNetworks()
+            .Where(network => SubnetsOf(network).Any(subnet => Subnets.Overlap(subnet, wanted)))
             .Select(network => network.GetProperty("Id").GetString())
             .FirstOrDefault();
         return id is null ? null : engine.Find($"/networks/{id}");
+    }
 
-        bool HasRange(JsonElement network) =>
-            network.GetProperty("IPAM").TryGetProperty("Config", out var config)
-            && config.ValueKind == JsonValueKind.Array
-            && config
-                .EnumerateArray()
-                .Any(item =>
-                    item.TryGetProperty("Subnet", out var text)
-                    && IPNetwork.TryParse(text.GetString(), out var subnet)
-                    && (wanted.Contains(subnet.BaseAddress) || subnet.Contains(wanted.BaseAddress))
-                );
+    private List<JsonElement> ListNetworks() => [.. engine.Find("/networks")?.EnumerateArray().AsEnumerable() ?? []];
+
+    private static IEnumerable<IPNetwork> SubnetsOf(JsonElement network)
+    {
+        if (network.GetProperty("IPAM").TryGetProperty("Config", out var config) && config.ValueKind == JsonValueKind.Array)
+        {
+            foreach (var item in config.EnumerateArray())
+            {
+                if (item.TryGetProperty("Subnet", out var text) && IPNetwork.TryParse(text.GetString(), out var subnet))
+                {
+                    yield return subnet;
+                }
+            }
+        }
     }
 
     /// <summary>
@@ -240,18 +250,17 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     /// <summary>
     /// Engines allow fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
-    /// the network with that subnet.
+    /// the network with a part of that subnet. Later networks take the other parts, because docker has only 30 subnets.
     /// </summary>
     private JsonElement Create()
     {
         for (var tries = 1; ; tries++)
         {
-            CreateAnywhere();
-            var (subnet, gateway) = RangeOf(Find()!.Value);
-            engine.Delete($"/networks/{name}");
+            var (block, subnet) = (tries == 1 ? FindFreeSubnet() : null) ?? ReserveBlock();
+            var gateway = TextOf(BinaryPrimitives.ReadUInt32BigEndian(subnet.BaseAddress.GetAddressBytes()) + 1);
             try
             {
-                engine.Post("/networks/create", CreateBody(IpamConfig(subnet, gateway)));
+                engine.Post("/networks/create", CreateBody(IpamConfig($"{subnet}", gateway), block));
                 return Find()!.Value;
             }
             catch (EngineException) when (tries < MaxAttempts)
@@ -259,6 +268,21 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
                 // Another network took the subnet in the meantime.
             }
         }
+    }
+
+    private (IPNetwork Block, IPNetwork Subnet)? FindFreeSubnet()
+    {
+        var networks = ListNetworks();
+        var blocks = networks.Select(network => LabelOf(network, BlockLabel)).OfType<string>().Distinct();
+        return Subnets.FindFree(blocks.Select(block => IPNetwork.Parse(block)), [.. networks.SelectMany(SubnetsOf)]);
+    }
+
+    private (IPNetwork Block, IPNetwork Subnet) ReserveBlock()
+    {
+        CreateAnywhere();
+        var block = IPNetwork.Parse(RangeOf(Find()!.Value).Subnet);
+        engine.Delete($"/networks/{name}");
+        return (block, Subnets.Split(block).First());
     }
 
     private void CreateAnywhere()
@@ -277,14 +301,20 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    private byte[] CreateBody(JsonObject? range)
+    private byte[] CreateBody(JsonObject? range, IPNetwork? block = null)
     {
+        var labels = new JsonObject { [ContainerRequests.Label] = guard };
+        if (block is not null)
+        {
+            labels[BlockLabel] = $"{block}";
+        }
+
         var body = new JsonObject
         {
             ["Name"] = name,
             ["CheckDuplicate"] = true,
             ["Driver"] = "bridge",
-            ["Labels"] = new JsonObject { [ContainerRequests.Label] = guard },
+            ["Labels"] = labels,
         };
         if (range is not null)
         {
@@ -299,9 +329,20 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             body["Internal"] = true;
         }
 
+        var options = new JsonObject();
         if (bridge is not null)
         {
-            body["Options"] = new JsonObject { ["com.docker.network.bridge.name"] = bridge };
+            options["com.docker.network.bridge.name"] = bridge;
+        }
+
+        if (range is not null && NetworkMtu.FindReduced(engine) is { } mtu)
+        {
+            options[NetworkMtu.Option] = mtu.ToString(CultureInfo.InvariantCulture);
+        }
+
+        if (options.Count > 0)
+        {
+            body["Options"] = options;
         }
 
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());

@@ -145,8 +145,8 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             else if (definition.Child("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
             {
                 reason =
-                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but pryvd uses the container engine's MTU. Set the MTU in "
-                    + "the engine ('mtu' in /etc/docker/daemon.json)";
+                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but pryvd uses the MTU of each node's default route, or "
+                    + "that of the engine if it is lower ('mtu' in /etc/docker/daemon.json)";
             }
 
             if (reason.Length > 0)
