@@ -154,7 +154,10 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         }
 
         _lastReportMs = Environment.TickCount64;
-        var remaining = (long)status.Number("seconds_remaining") is > 0 and var seconds ? $", {seconds} s left" : "";
+
+        // Restic's estimate overflows when it has read more than its scan had found.
+        var seconds = (long)status.Number("seconds_remaining");
+        var remaining = seconds is > 0 and < Model.Components.SpecLimits.WeekMs / 1_000 ? $", {seconds} s left" : "";
         report(
             $"{status.Number("percent_done"):P0} of {Quantities.FormatApproximateSize((long)status.Number("total_bytes"))}{remaining}"
         );

@@ -53,7 +53,7 @@ internal sealed class ProjectRestore(string project, IReadOnlyList<ProjectRestor
         }
 
         var targets = Restored.OrderByDescending(item => item.HasLog).Select(item => item.Name).ToList();
-        var alone = $"name only one of {string.Join(" and ", targets)}, after which rows may refer to missing files";
+        var alone = $"name only one target ({string.Join(" or ", targets)}), after which rows may refer to missing files";
         var notice = new RestoreNotice { Code = RestoreCodes.DifferentMoments, Targets = { targets } };
         if (moment.DatabasesMs is null)
         {
