@@ -16,7 +16,7 @@ printf 'root:x:0:0::/:/bin/sh\npostgres:x:999:999::/var/lib/postgresql:/bin/sh\n
 printf 'root:x:0:\npostgres:x:999:\n' >"$root/etc/group"
 
 tools=("$bin"/{postgres,initdb,psql,pgbench,pg_{basebackup,controldata,ctl,dump,dumpall,isready,rewind,verifybackup,waldump}})
-programs=("${tools[@]}" "$("$bin/pg_config" --pkglibdir)"/{plpgsql,dict_snowball,libpqwalreceiver}.so /bin/bash /usr/sbin/gosu /usr/bin/flock)
+programs=("${tools[@]}" "$("$bin/pg_config" --pkglibdir)"/{plpgsql,dict_snowball,libpqwalreceiver,pgoutput}.so /bin/bash /usr/sbin/gosu /usr/bin/flock)
 mapfile -t libraries < <(ldd "${programs[@]}" 2>/dev/null | grep -oE '/[^ :]+ \(' | tr -d ' (' | xargs realpath -s | sort -u)
 cp -L --parents "${programs[@]}" "${libraries[@]}" "$root"
 share=$("$bin/pg_config" --sharedir)

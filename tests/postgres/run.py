@@ -7,6 +7,7 @@ import random
 import time
 from pathlib import Path
 
+import administration
 import backups
 import checks
 import faults
@@ -17,7 +18,7 @@ import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-MODULES = (operations, backups, checks, faults, large, users, projects)
+MODULES = (operations, backups, checks, faults, large, users, projects, administration)
 STEPS = {step.__name__: step for module in MODULES for step in module.ALL}
 
 

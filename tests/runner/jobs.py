@@ -12,6 +12,9 @@ from .suites import SUITES
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
 POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
 PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment test_restore"
+ADMINISTRATION_STEPS = (
+    "create drop_role expire_role raise_limit stall_replication_client set_up_backups switch_without_repository restore_dropped_database"
+)
 PREVIOUS_RELEASE = "3dac8157"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
@@ -138,6 +141,7 @@ def all_jobs() -> Iterator[Job]:
     for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
         yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
     yield Job("postgres", POSTGRES, Mode.ALONE, (PACKAGES.name,))
+    yield Job("postgres-administration", f"{POSTGRES} {ADMINISTRATION_STEPS}", Mode.ALONE, (PACKAGES.name,))
     yield Job("postgres-projects", f"{POSTGRES} {PROJECT_STEPS}", Mode.ALONE, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
 

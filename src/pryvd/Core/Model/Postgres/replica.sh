@@ -20,6 +20,8 @@ stall_seconds=30
 follower_wait_seconds=10
 session_seconds=30
 page_bytes=8192
+# Has a row only while our role can log in, and changes with its password.
+account_query="select md5(row(rolpassword, rolvaliduntil)::text) from pg_authid where rolname = '$account' and rolcanlogin and rolsuper"
 own_settings='^(primary_conninfo|primary_slot_name|synchronous_standby_names) '
 
 log() { echo "pryvd: $*" >&2; }
@@ -185,7 +187,8 @@ primary_position() {
     has "$state/followers" "$PRYVD_PRIMARY_TERM|$PRYVD_SYNC_ADDRESSES" || record followers "$PRYVD_PRIMARY_TERM|$PRYVD_SYNC_ADDRESSES"
     [[ $slots == "$PRYVD_FOLLOWER_COPIES" ]] || maintain_slots
     if ! has "$run/password" "$REPLICA_PASSWORD"; then
-        sql "set password_encryption = 'scram-sha-256'; alter role $account password '$REPLICA_PASSWORD'"
+        sql "set password_encryption = 'scram-sha-256'; alter role $account password '$REPLICA_PASSWORD' valid until 'infinity'"
+        put "$run/account" "$(sql "$account_query")"
         put "$run/password" "$REPLICA_PASSWORD"
     fi
     if [[ $is_applied != t ]]; then
@@ -387,7 +390,7 @@ rewind() {
     trap '' TERM
     forget joined
     record rewinding
-    rm -f "$PGDATA/standby.signal" "$REPLICA_ARCHIVE"/*.{gz,raw}
+    rm -f "$PGDATA/standby.signal"
     is_shut_down || has_crashed=1
     [[ -z $has_crashed ]] || single_user < /dev/null
     client pg_rewind -D "$PGDATA" --source-server="$(primary)" --no-ensure-shutdown || replace 'pg_rewind failed'
@@ -411,10 +414,38 @@ prepare_follower() {
     fi
 }
 
+# DROP DATABASE destroys the database before it commits, and a recovery to a time stops only at a commit. Prints the position at
+# which a drop begins, if that lies between the last commit up to the time $1 (UTC) and the next commit.
+find_drop() {
+    local segment lowest=G has_commit=0 stop=''
+    for segment in $(printf '%s\n' "$state"/replay/* | grep -oE '[0-9A-F]{24}' | sort -ru); do
+        # An older timeline counts only below the segment in which the newer one begins.
+        [[ $has_commit == 0 && ${segment:8} < $lowest ]] || continue
+        (unspool "$segment" "$state/replay/$segment") || continue
+        lowest=${segment:8}
+        read -r has_commit stop < <(TZ=UTC pg_waldump "$state/replay/$segment" 2> /dev/null | awk -v limit="$1" -v later="$stop" '
+            /desc: (COMMIT|ABORT)/ && match($0, /[0-9]+-[0-9]+-[0-9]+ [0-9:.]+/) {
+                if (substr($0, RSTART, RLENGTH) > limit) { later = ""; exit }
+                has_commit = 1; stop = ""
+            }
+            /desc: BACKUP_END/ { stop = "" }
+            stop == "" && /desc: (INPLACE.* rel 1664\/0\/|DROP dir)/ && match($0, /lsn: [^,]+/) { stop = substr($0, RSTART + 5, RLENGTH - 5) }
+            END { print has_commit + 0, (stop == "" ? later : stop) }')
+        rm "$state/replay/$segment"
+    done
+    echo "$stop"
+}
+
 # Recovers a restored backup without listening, up to the time that the daemon has chosen.
 replay() {
-    local server recovery=(-c hot_standby=off -c listen_addresses= -c archive_mode=off -c recovery_target_action=promote)
-    recovery+=(-c "recovery_target_time=$(< "$state/replay-until")")
+    local server moment drop recovery=(-c hot_standby=off -c listen_addresses= -c archive_mode=off -c recovery_target_action=promote)
+    moment=$(< "$state/replay-until")
+    drop=$(find_drop "${moment%+00:00}000")
+    if [[ -n $drop ]]; then
+        recovery+=(-c "recovery_target_lsn=$drop" -c recovery_target_inclusive=off)
+    else
+        recovery+=(-c "recovery_target_time=$moment")
+    fi
     [[ ! -e $PGDATA/backup_label ]] || touch "$PGDATA/recovery.signal"
     postgres "${options[@]}" "${recovery[@]}" -c "restore_command=bash $0 unspool %f %p" &
     server=$!
@@ -462,8 +493,10 @@ prepare_primary() {
     [[ ! -e $state/followers ]] || is_shut_down || require_all_commits
     [[ ! -e $state/replay-until ]] || replay
     rm -rf "$state"/{replay,unused}
-    if [[ ! -e $state/started && ! -e $PGDATA/standby.signal ]]; then
-        single_user <<< "do \$\$ begin if to_regrole('$account') is null then create role $account superuser login; end if; end \$\$"
+    if [[ (! -e $state/started || -e $state/account-lost) && ! -e $PGDATA/standby.signal ]]; then
+        single_user <<< "do \$\$ begin if to_regrole('$account') is null then create role $account; end if; end \$\$
+            alter role $account superuser login"
+        forget account-lost
     fi
     # Restored data starts a new series in the archive, because it reuses the WAL names of the data that it replaces.
     if [[ ! -e $state/started || $role == alone ]]; then
@@ -540,9 +573,11 @@ include '$run/role.conf'"
 stall_point() {
     local title='' process
     if [[ -e $run/term ]] && has "$state/joined" "$(< "$run/term")" &&
-        [[ $(query "select count(*) from pg_stat_wal_receiver where status = 'streaming'") == 1 ]]; then
+        [[ $(query "select count(*) from pg_stat_wal_receiver where status = 'streaming' and not pg_is_wal_replay_paused()") == 1 ]]; then
         return
     fi
+    # If the primary's higher limits have paused the replay, this stops the server, and its next start raises them.
+    sql 'select pg_wal_replay_resume()' > /dev/null
     [[ $(sql_primary "select not pg_is_in_recovery() and exists (select from pg_replication_slots where slot_name = '$name')") == t ]] || return
     for process in /proc/[0-9]*; do
         [[ $process/cwd -ef $PGDATA ]] && title+=$(tr -d '\0' < "$process/cmdline" | grep -E 'startup +(recovering|waiting for)')
@@ -561,6 +596,29 @@ renew_session() {
     session=$! session_since=$SECONDS
 }
 
+# SQL can change our role. The hook 'position' sets the password again, but only the single-user mode can give its rights back.
+repair_account() {
+    local answer
+    answer=$(query "$account_query" 2>&1) || [[ -n $answer ]] || return
+    if [[ $answer =~ ^[0-9a-f]{32}$ ]]; then
+        [[ ! -e $run/password ]] || has "$run/account" "$answer" || rm "$run/password"
+    # The errors may be translated. Only a superuser can connect with our value of log_statement.
+    elif [[ -z $answer || $answer == *"$account"* || $answer == *log_statement* ]]; then
+        log "the role $account was dropped or has lost its rights; restarting to repair it"
+        record account-lost
+        pg_ctl -s -W -m fast stop
+    fi
+}
+
+# A shutdown waits until each replication client has confirmed all WAL, which a client of the user may never do.
+end_foreign_senders() {
+    local process title
+    for process in /proc/[0-9]*; do
+        [[ $process/cwd -ef $PGDATA ]] && title=$(tr -d '\0' < "$process/cmdline") &&
+            [[ $title == *' walsender '* && $title != *" walsender $account "* ]] && kill "${process##*/}"
+    done
+}
+
 watch() {
     local point last='' since=$SECONDS session='' session_since=0
     if [[ $role != follower && -e $PGDATA/standby.signal ]]; then
@@ -569,6 +627,11 @@ watch() {
     fi
     set +e
     while sleep 5; do
+        if [[ $(< "$PGDATA/postmaster.pid") == *$'\n'stopping* ]]; then
+            end_foreign_senders
+            continue
+        fi
+        [[ $role == follower && ! -e $run/promoted ]] || repair_account
         renew_session
         if { [[ $(< "$run/hba_file") -nt $run/pg_hba.conf ]] && write_access; } || write_limit; then
             pg_ctl -s reload
