@@ -131,7 +131,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         Assert.Equal(
             instance,
             Assert
-                .Single((await apiNode.CliJson("backup", "list")).Ok().Json.GetProperty("backups").EnumerateArray())
+                .Single((await apiNode.CliJson("backup", "list", instance)).Ok().Json.GetProperty("backups").EnumerateArray())
                 .GetProperty("subject")
                 .GetString()
         );

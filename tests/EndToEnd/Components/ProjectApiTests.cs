@@ -71,7 +71,7 @@ public sealed class ProjectApiTests(ITestOutputHelper output) : ClusterTest(outp
         );
         await CallAsync("Backups/DeleteBackups", new { ids = new[] { id } }, HttpStatusCode.Conflict);
         await CallAsync("Backups/DeleteBackups", new { ids = new[] { id }, acceptLoss = true });
-        Assert.Single((await CallAsync("Backups/ListBackups", new { }))["backups"]!.AsArray());
+        Assert.Single((await CallAsync("Backups/ListBackups", new { subject = "shop" }))["backups"]!.AsArray());
         var search = new
         {
             category = "audit",
