@@ -1,5 +1,6 @@
-# HTTPS on every node. nginx forwards requests to the components that have routes. One certificate for their host names is
-# obtained from Let's Encrypt and renewed automatically. docs/reference/https.md describes the required DNS records.
+# HTTPS on every node. nginx forwards requests to the components that have routes. Let's Encrypt issues one certificate for
+# the host names of the default namespace, and one for those of all other namespaces. Both are renewed automatically.
+# docs/reference/https.md describes the required DNS records.
 # This file is built into pryvd:
 #   pryvd https enable ops@example.com
 # To change it afterwards:
@@ -49,6 +50,12 @@ files:
   - path: https.pem
     on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
     template: '{% if var contains "https.pem" %}{{ var.https.pem }}{% endif %}'
+  - path: namespaces/previous.pem
+    template: '{% if var contains "https.namespaces.previous.pem" %}{{ var["https.namespaces.previous.pem"] }}{% endif %}'
+    on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
+  - path: namespaces/https.pem
+    template: '{% if var contains "https.namespaces.pem" %}{{ var["https.namespaces.pem"] }}{% endif %}'
+    on_change: { command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf", -s, reload] }
   - path: away.html    # shown when no instance answers in time; to replace it: pryvd var set https.away=@away.html
     mode: 0644
     template: '{% if var contains "https.away" %}{{ var.https.away }}{% else %}<!doctype html><meta http-equiv="refresh" content="5"><title>Back soon</title><p>This site is away for a moment. The page tries again by itself.{% endif %}'
@@ -70,6 +77,17 @@ files:
       {%- if var contains "https.previous.pem" and var contains "https.previous.hosts" %}
         {%- assign previous_hosts = var["https.previous.hosts"] | split: " " %}
       {%- endif %}
+      {%- assign namespace_hosts = "" | split: " " %}
+      {%- assign previous_namespace_hosts = "" | split: " " %}
+      {%- assign main_pem = "" %}
+      {%- if var contains "https.namespaces.pem" and var contains "https.namespaces.hosts" %}
+        {%- assign namespace_hosts = var["https.namespaces.hosts"] | split: " " %}
+        {%- assign main_pem = "namespaces/https.pem" %}
+      {%- endif %}
+      {%- if var contains "https.namespaces.previous.pem" and var contains "https.namespaces.previous.hosts" %}
+        {%- assign previous_namespace_hosts = var["https.namespaces.previous.hosts"] | split: " " %}
+      {%- endif %}
+      {%- if var contains "https.pem" %}{% assign main_pem = "https.pem" %}{% endif %}
       http {
         log_format traffic escape=json '{"time":$msec,"host":"$host","upstream":"$upstream_addr","status":$status,"bytes":$bytes_sent,"seconds":$request_time}';
         access_log access.json traffic if=$is_visit;
@@ -164,11 +182,11 @@ files:
       {%- for instance in instances.certificates %}
           location /.well-known/acme-challenge/ { proxy_pass http://{{ instance.address }}:{{ instance.ports.challenge }}; }
       {%- endfor %}
-      {%- if var contains "https.pem" %}
+      {%- if main_pem != "" %}
           location / { return 308 https://$host$request_uri; }
         }
-        ssl_certificate {{ instance.files }}/https.pem;
-        ssl_certificate_key {{ instance.files }}/https.pem;
+        ssl_certificate {{ instance.files }}/{{ main_pem }};
+        ssl_certificate_key {{ instance.files }}/{{ main_pem }};
         ssl_session_cache shared:tls:10m;
         server {
           {{- listen }}
@@ -219,9 +237,14 @@ files:
         server {
           {{- listen }}
           server_name {{ route.host }};
-        {%- if previous_hosts contains route.host %}
-          ssl_certificate {{ instance.files }}/previous.pem;
-          ssl_certificate_key {{ instance.files }}/previous.pem;
+        {%- assign pem = "" %}
+        {%- if previous_namespace_hosts contains route.host %}{% assign pem = "namespaces/previous.pem" %}
+        {%- elsif namespace_hosts contains route.host %}{% assign pem = "namespaces/https.pem" %}
+        {%- elsif previous_hosts contains route.host %}{% assign pem = "previous.pem" %}
+        {%- endif %}
+        {%- if pem != "" %}
+          ssl_certificate {{ instance.files }}/{{ pem }};
+          ssl_certificate_key {{ instance.files }}/{{ pem }};
         {%- endif %}
         {%- if var contains login %}
           auth_basic ${{ name }};
@@ -313,7 +336,7 @@ files:
   - path: hosts        # additional names, such as wildcards: pryvd var set https.hosts='*.example.com example.com'
     template: '{% if var contains "https.hosts" %}{{ var.https.hosts }}{% endif %}'
   - path: routes
-    template: '{% for route in routes %}{{ route.host }} {% endfor %}'
+    template: '{% for route in routes %}{% assign space = "default" %}{% if route contains "namespace" %}{% assign space = route.namespace %}{% endif %}{% if space == "default" %}{{ route.host }} {% endif %}{% endfor %}'
   - path: server       # to use a CA other than Let's Encrypt: pryvd var set https.server=https://...
     template: '{% if var contains "https.server" %}{{ var.https.server }}{% else %}https://acme-v02.api.letsencrypt.org/directory{% endif %}'
   - path: server-ca.pem
@@ -324,6 +347,19 @@ files:
     template: '{% if var contains "https.previous.pem" %}{{ var["https.previous.pem"] }}{% endif %}'
   - path: backoff      # the line "HOST FAILURES NEXT_ATTEMPT CIRCUMSTANCES ERROR" for each name that the CA has refused
     template: '{% if var contains "https.backoff" %}{{ var.https.backoff }}{% endif %}'
+  # The other namespaces have a certificate of their own, so that they cannot change or delay that of production.
+  - path: namespaces/routes
+    template: '{% for route in routes %}{% if route contains "namespace" %}{% if route.namespace != "default" %}{{ route.host }} {% endif %}{% endif %}{% endfor %}'
+  - path: namespaces/https.pem
+    template: '{% if var contains "https.namespaces.pem" %}{{ var["https.namespaces.pem"] }}{% endif %}'
+  - path: namespaces/previous.pem
+    template: '{% if var contains "https.namespaces.previous.pem" %}{{ var["https.namespaces.previous.pem"] }}{% endif %}'
+  - path: namespaces/backoff
+    template: '{% if var contains "https.namespaces.backoff" %}{{ var["https.namespaces.backoff"] }}{% endif %}'
+  - path: namespaces/issued    # when the certificates of the last week were issued
+    template: '{% if var contains "https.namespaces.issued" %}{{ var["https.namespaces.issued"] }}{% endif %}'
+  - path: namespaces/per-week  # Let's Encrypt issues 50 new certificates a week for a domain, and production needs some of them
+    template: '{% if var contains "https.namespaces.per_week" %}{{ var["https.namespaces.per_week"] }}{% else %}30{% endif %}'
   - path: certificates.sh
     text: |
       set -f
@@ -331,10 +367,7 @@ files:
       cd "$PRYVD_FILES"
       server=$(cat server) data=$PRYVD_DATA/lego
       mkdir -p "$data/accounts"
-      # The files in this folder may change during the run.
-      cp https.pem previous.pem "$data"
       current=$data/https.pem previous=$data/previous.pem problems=$data/problems backoff=$data/backoff
-      awk NF backoff >"$backoff"
       : >"$problems"
       if [ -s server-ca.pem ]; then export LEGO_CA_CERTIFICATES="$PWD/server-ca.pem" CURL_CA_BUNDLE="$PWD/server-ca.pem"; fi
 
@@ -356,21 +389,29 @@ files:
       # Sets a variable only if its value differs, because each change is an event.
       store() { [ "$(pryvd var get "$1" 2>/dev/null || true)" = "$2" ] || printf %s "$2" | pryvd var set --string "$1=-" >/dev/null; }
 
-      # Stores the line "HOST STATE EXPIRY DETAIL" for each name, which 'pryvd https status' shows, and the names that need the
-      # previous certificate.
+      # Turns to one of the two certificates, given the prefix of its variables and the folder of its files. The files are copied
+      # because they may change during the run.
+      use() {
+        prefix=$1
+        cp "$2/https.pem" "$2/previous.pem" "$data"
+        awk NF "$2/backoff" >"$backoff"
+      }
+
+      # Collects the line "HOST STATE EXPIRY DETAIL" for each name, which 'pryvd https status' shows, and stores the names that need
+      # the previous certificate.
       report() {
-        kept= lines=
+        kept= served=
         for host in $all; do
           expires=0
-          if covers "$current" "$host"; then expires=$(expiry "$current")
+          if covers "$current" "$host"; then expires=$(expiry "$current") served="$served $host"
           elif covers "$previous" "$host"; then expires=$(expiry "$previous") kept="$kept $host"
           fi
           lines=$(printf '%s\n' "$lines"; awk -v host="$host" -v expires="$expires" '
             $1 == host { $2 = $2 " " expires; line = $0 } END { print (line ? line : host " ok " expires) }' "$problems")
         done
-        store https.backoff "$(cat "$backoff")"
-        store https.previous.hosts "${kept# }"
-        store https.status "$(printf '%s\n' "$lines" | sed '/^$/d')"
+        if [ $prefix != https ]; then store $prefix.hosts "${served# }"; fi
+        store $prefix.backoff "$(cat "$backoff")"
+        store $prefix.previous.hosts "${kept# }"
       }
 
       # Other servers answer this request too, mostly with a redirect. Only the proxy answers 204.
@@ -394,27 +435,45 @@ files:
           # A wait of more than a day comes from a clock that was wrong.
           if [ $left -le 0 ] || [ $left -gt 86400 ] || [ "$before" != "$(circumstances "$host")" ]; then continue; fi
           names=$(printf '%s\n' $names | grep -vxF -e "$host" | xargs)
-          printf '%s\n' "$host refused $error (not requested again before $(date -u -d "@$next" '+%F %R') UTC; 'pryvd var delete https.backoff' ends the wait)" >>"$problems"
+          printf '%s\n' "$host refused $error (not requested again before $(date -u -d "@$next" '+%F %R') UTC; 'pryvd var delete $prefix.backoff' ends the wait)" >>"$problems"
         done <"$backoff"
       }
 
-      need curl openssl
-      names=$(xargs <hosts) all=$(cat hosts; echo; cat routes)
-      all=$(printf '%s\n' $all | sort -u)
-      for host in $(cat routes); do
-        # An authority refuses names that a wildcard in the same request covers.
-        case " $names " in *" $host "* | *" *.${host#*.} "*) continue ;; esac
-        case $host in '*'*) covers "$current" "$host" || echo "$host wildcard" >>"$problems"; continue ;; esac
-        # A name that has a certificate does not lose it because it was unreachable for a moment.
-        tries=0
-        if covers "$current" "$host"; then tries=4; fi
-        if is_routed "$host" $tries; then
-          names="$names $host"
-        else
-          echo "$host does not lead here yet, and gets no certificate. If it does for others, add it to https.hosts"
-          echo "$host not_routed" >>"$problems"
-        fi
-      done
+      # Adds those of the given names to $names that can get a certificate.
+      add_routes() {
+        for host; do
+          # An authority refuses names that a wildcard in the same request covers.
+          case " $names " in *" $host "* | *" *.${host#*.} "*) continue ;; esac
+          case $host in '*'*) covers "$current" "$host" || echo "$host wildcard" >>"$problems"; continue ;; esac
+          # A name that has a certificate does not lose it because it was unreachable for a moment.
+          tries=0
+          if covers "$current" "$host"; then tries=4; fi
+          if is_routed "$host" $tries; then
+            names="$names $host"
+          else
+            echo "$host does not lead here yet, and gets no certificate. If it does for others, add it to https.hosts"
+            echo "$host not_routed" >>"$problems"
+          fi
+        done
+      }
+
+      # Keeps $names within the authority's limits. Names that the certificate already has come first.
+      limit_names() {
+        issued=$(xargs -n 1 <namespaces/issued | awk -v since=$(($(date +%s) - 7 * 86400)) '$1 > since')
+        wanted=$names names= new=
+        for host in $wanted; do
+          if covers "$current" "$host"; then names="$names $host"; else new="$new $host"; fi
+        done
+        for host in $new; do
+          if [ "$(echo $issued | wc -w)" -ge "$(cat namespaces/per-week)" ]; then
+            echo "$host limited the namespaces have had $(cat namespaces/per-week) new certificates within a week" >>"$problems"
+          elif [ "$(echo $names | wc -w)" -ge 100 ]; then
+            echo "$host limited the certificate of the namespaces has 100 names" >>"$problems"
+          else
+            names="$names $host"
+          fi
+        done
+      }
 
       is_due() {
         of -checkend 0 >/dev/null || return 0
@@ -443,7 +502,9 @@ files:
         if lego run --help 2>&1 | grep -q -e '--http.address'; then first=run last= http="--http.address" quick="--dns.propagation.wait 1s"; fi
         how="--http $http :$PRYVD_PORT_CHALLENGE"
         set --
-        for host in $names; do
+        # The first name becomes the common name, which has at most 64 characters.
+        common=$(printf '%s\n' $names | awk 'length <= 64 { print; exit }')
+        for host in $common $(printf '%s\n' $names | grep -vxF -e "$common"); do
           set -- "$@" --domains "$host"
           # A wildcard needs a DNS challenge. The nodes answer it with the records that dns.sh sets.
           case $host in '*'*) how="--dns exec $quick" ;; esac
@@ -474,7 +535,7 @@ files:
         new=$(find "$data/certificates" -name '*.pem')
         for host in $all; do
           if covers "$current" "$host" && ! covers "$new" "$host"; then
-            pryvd var set --secret "https.previous.pem=@$current" >/dev/null
+            pryvd var set --secret "$prefix.previous.pem=@$current" >/dev/null
             cp "$current" "$previous"
             break
           fi
@@ -485,44 +546,70 @@ files:
           if covers "$current" "$host" && covers "$new" "$host"; then continue; fi
           if covers "$previous" "$host"; then kept="$kept $host"; fi
         done
-        store https.previous.hosts "${kept# }"
+        store $prefix.previous.hosts "${kept# }"
         cp "$new" "$current"
-        pryvd var set --secret "https.pem=@$current"
+        pryvd var set --secret "$prefix.pem=@$current"
+        if [ $prefix != https ]; then store $prefix.issued "$(echo $issued $(date +%s))"; fi
       }
 
-      saved= is_registered_again=
-      if [ -s "$backoff" ] && needs_request; then skip_waiting; fi
-      while needs_request; do
-        if [ -z "$saved" ]; then
-          need lego
-          if [ -s account ]; then base64 -d account | tar -C "$data" -xzm; fi
-          saved=$(cat account; [ -s account ] || archive)
-          # The proxies learn this instance's port when the run starts. Give them time to reload.
-          sleep 1
-        fi
-        if request; then forget $names; install; break; fi
-        if [ -z "$is_registered_again" ] && grep -q accountDoesNotExist "$data/log"; then
-          is_registered_again=yes
-          find "$data/accounts" -name account.json -delete
-          continue
-        fi
-        # Try again without the names that were refused. Any other failure ends the run.
-        accepted=
-        for host in $names; do
-          error=$(error_for "$host")
-          if [ -z "$error" ]; then accepted="$accepted $host"; continue; fi
-          echo "$host refused $error" >>"$problems"
-          back_off "$host" "$error"
+      obtain() {
+        if [ -s "$backoff" ] && needs_request; then skip_waiting; fi
+        while needs_request; do
+          if [ -z "$saved" ]; then
+            need lego
+            if [ -s account ]; then base64 -d account | tar -C "$data" -xzm; fi
+            saved=$(cat account; [ -s account ] || archive)
+            # The proxies learn this instance's port when the run starts. Give them time to reload.
+            sleep 1
+          fi
+          if request; then forget $names; install; break; fi
+          if [ -z "$is_registered_again" ] && grep -q accountDoesNotExist "$data/log"; then
+            is_registered_again=yes
+            find "$data/accounts" -name account.json -delete
+            continue
+          fi
+          # Try again without the names that were refused. Any other failure ends the run.
+          accepted=
+          for host in $names; do
+            error=$(error_for "$host")
+            if [ -z "$error" ]; then accepted="$accepted $host"; continue; fi
+            echo "$host refused $error" >>"$problems"
+            back_off "$host" "$error"
+          done
+          if [ "$(echo $accepted)" = "$(echo $names)" ]; then
+            error=$(summary <"$data/log")
+            for host in $names; do echo "$host failed $error" >>"$problems"; done
+            break
+          fi
+          names=$accepted
         done
-        if [ "$(echo $accepted)" = "$(echo $names)" ]; then
-          error=$(summary <"$data/log")
-          for host in $names; do echo "$host failed $error" >>"$problems"; done
-          break
-        fi
-        names=$accepted
+      }
+
+      need curl openssl
+      saved= is_registered_again= lines=
+      use https .
+      names=$(xargs <hosts) all=$(cat hosts; echo; cat routes)
+      all=$(printf '%s\n' $all | sort -u)
+      add_routes $(cat routes)
+      obtain
+      # The host name of another namespace needs nothing more if this certificate covers it, for example with a wildcard.
+      others=
+      for host in $(cat namespaces/routes); do
+        if printf '%s\n' $all | grep -qxF -e "$host"; then continue; fi
+        if covers "$current" "$host"; then all="$all $host"; else others="$others $host"; fi
       done
       report
       if [ -s "$current" ]; then echo "the certificate is good until $(of -enddate | cut -d= -f2)"; else echo "there is no certificate yet"; fi
+
+      if [ -n "$others" ] || [ -s namespaces/https.pem ]; then
+        use https.namespaces namespaces
+        names= all=$others
+        add_routes $others
+        limit_names
+        obtain
+        report
+      fi
+      store https.status "$(printf '%s\n' "$lines" | sed '/^$/d')"
       rm -rf "$current" "$previous" "$data/certificates"
       ! grep -E '^[^ ]+ (refused|failed)' "$problems"
   - path: dns.sh       # lego calls this with 'present' or 'cleanup', a record name and a TXT value

@@ -119,6 +119,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Receivers/ListReceivers        | cluster view  |
         Receivers/SetSilence           | cluster admin |
         Receivers/TestReceiver         | cluster admin |
+        Routes/GetHttpsStatus          | view          |
         Routes/GetTraffic              | view          |
         Routes/ListRoutes              | view          |
         Routes/WatchRoutes             | view          |

@@ -160,6 +160,13 @@ internal static class AlertSituations
             world.PutComponent(Specs.Files.One($"component: blue\n{routed}"));
             world.PutComponent(Specs.Files.One($"component: green\n{routed}"));
         }),
+        ["route_omitted"] = With(world =>
+            world.PutComponent(
+                Specs.Files.One(
+                    "component: blue\ncommand: [serve]\ncount: 0\nports: { http: auto }\nroutes: { a.example/away.html: http }"
+                )
+            )
+        ),
         ["job_running"] = world => WithJob(world.State, Job("roll") with { State = JobState.Running }),
         ["mixed_versions"] = Change(node => node with { Version = "0.4.0" }),
         ["notifications_silenced"] = With(world =>

@@ -24,8 +24,8 @@ internal static class HttpsStatus
             globals,
             async call =>
             {
-                var proxies = await ProxiesAsync(call);
-                var names = await NamesAsync(call);
+                var status = await StatusAsync(call);
+                var names = await NamesAsync(call, status);
                 var addresses = await Task.WhenAll(names.Select(name => ResolveAsync(name.Host, call.Stop)));
                 var table = new TextTable("NAME", "DNS", "CERTIFICATE", "EXPIRES", "NOTE");
                 foreach (var (name, found) in names.Zip(addresses))
@@ -34,26 +34,26 @@ internal static class HttpsStatus
                     table.Row(name.Host, dns, Certificate(call, name), call.Output.Time(name.ExpiresMs), Note(name));
                 }
 
-                var healthy = proxies.Count(proxy => proxy.State == "healthy");
+                var (proxies, healthy) = (status.Proxies, status.HealthyProxies);
                 var json = new JsonObject
                 {
                     ["names"] = JsonText.Array(names.Zip(addresses), item => ToJson(call, item.First, item.Second)),
-                    ["proxies"] = proxies.Count,
+                    ["proxies"] = proxies,
                     ["healthy_proxies"] = healthy,
                 };
                 call.Output.Print(json, table, "there are no host names; components declare them under 'routes'.");
-                if (healthy < proxies.Count)
+                if (healthy < proxies)
                 {
-                    Report.Note(call.Terminal, $"{healthy} of {proxies.Count} proxies are healthy; see 'pryvd status'.");
+                    Report.Note(call.Terminal, $"{healthy} of {proxies} proxies are healthy; see 'pryvd status'.");
                 }
             }
         );
 
-    private static async Task<IReadOnlyList<Instance>> ProxiesAsync(Call call)
+    private static async Task<GetHttpsStatusReply> StatusAsync(Call call)
     {
         try
         {
-            return (await ComponentChange.Get(call, FrontDoorFile.Proxy)).Instances;
+            return await ReadAsync(call);
         }
         catch (RpcException missing) when (missing.StatusCode == StatusCode.NotFound)
         {
@@ -61,17 +61,36 @@ internal static class HttpsStatus
         }
     }
 
+    private static async Task<GetHttpsStatusReply> ReadAsync(Call call)
+    {
+        try
+        {
+            return await call.Read(options => call.Daemon.Routes.GetHttpsStatusAsync(new GetHttpsStatusRequest(), options));
+        }
+        catch (RpcException old) when (old.StatusCode is StatusCode.Unimplemented or StatusCode.PermissionDenied)
+        {
+            // A node of 0.6 refuses a method that it does not know to a credential.
+            var proxies = (await ComponentChange.Get(call, FrontDoorFile.Proxy)).Instances;
+            var certificates = CertificateStatus.Parse(await FrontDoorState.VariableAsync(call, CertificateStatus.Key) ?? "");
+            return new GetHttpsStatusReply
+            {
+                Proxies = proxies.Count,
+                HealthyProxies = proxies.Count(proxy => proxy.State == "healthy"),
+                Certificates = { certificates.Select(name => name.ToProto()) },
+            };
+        }
+    }
+
     /// <summary>
     /// Returns the host names from the last certificate check, plus the host names of any routes added since then.
     /// </summary>
-    private static async Task<List<CertificateStatus>> NamesAsync(Call call)
+    private static async Task<List<CertificateStatus>> NamesAsync(Call call, GetHttpsStatusReply status)
     {
         var routes = await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options));
-        var text = await FrontDoorState.VariableAsync(call, CertificateStatus.Key);
         return
         [
-            .. CertificateStatus
-                .Parse(text ?? "")
+            .. status
+                .Certificates.Select(name => new CertificateStatus(name.Host, name.State, name.ExpiresMs, name.Detail))
                 .Concat(routes.Routes.Select(route => new CertificateStatus(HostPattern.ToWildcard(route.Host), Pending, 0, "")))
                 .DistinctBy(name => name.Host)
                 .OrderBy(name => name.Host, StringComparer.Ordinal),
@@ -110,6 +129,7 @@ internal static class HttpsStatus
             CertificateStatus.NotRouted => "does not reach the proxies; point its DNS record to a node, and open port 80",
             CertificateStatus.Wildcard => "a wildcard needs a DNS challenge and an entry in https.hosts; see https.md",
             CertificateStatus.Refused => $"refused by the certificate authority: {name.Detail}",
+            CertificateStatus.Limited => $"not requested, because {name.Detail}; a wildcard certificate has no such limit",
             _ => $"the request failed: {name.Detail}",
         };
 

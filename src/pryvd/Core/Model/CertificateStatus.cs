@@ -24,8 +24,20 @@ public sealed record CertificateStatus(string Host, string State, long ExpiresMs
 
     public const string Refused = "refused";
 
+    /// <summary>The host name of a namespace was not requested, to stay within the limits of the certificate authority.</summary>
+    public const string Limited = "limited";
+
     /// <summary>The certificate request failed for a reason unrelated to any particular host name.</summary>
     public const string Failed = "failed";
+
+    public Pryv.V1.HostCertificate ToProto() =>
+        new()
+        {
+            Host = Host,
+            State = State,
+            ExpiresMs = ExpiresMs,
+            Detail = Detail,
+        };
 
     /// <summary>Parses the certificate statuses, one per line. Malformed lines are skipped.</summary>
     public static IEnumerable<CertificateStatus> Parse(string text)

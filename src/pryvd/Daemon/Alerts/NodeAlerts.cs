@@ -77,6 +77,7 @@ internal static class NodeAlerts
             .Concat(MachineAlerts.Collect(cluster, nowMs))
             .Concat(NetworkAlerts.Collect(cluster))
             .Concat(SharedHosts.Collect(cluster.Running))
+            .Concat(OmittedRoutes.Collect(cluster))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
             .Concat(StandbyAlerts.Collect(cluster))
             .Concat(TakeoverAlerts.Collect(cluster, nowMs))

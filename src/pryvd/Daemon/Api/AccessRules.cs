@@ -102,6 +102,7 @@ internal static class AccessRules
             ["Figures/GetFigures"] = View.Trim<GetFiguresReply>(ReplyFilters.Metrics),
             ["Routes/ListRoutes"] = View.Trim<ListRoutesReply>(ReplyFilters.Routes),
             ["Routes/WatchRoutes"] = View.Trim<ListRoutesReply>(ReplyFilters.Routes),
+            ["Routes/GetHttpsStatus"] = View.Trim<GetHttpsStatusReply>(ReplyFilters.Certificates),
             ["Routes/GetTraffic"] = View.Trim<GetTrafficReply>(ReplyFilters.Traffic),
 
             ["Jobs/ListJobs"] = View.Trim<ListJobsReply>((sees, r) => r.Jobs.Keep(job => sees.Job(job.Id))),

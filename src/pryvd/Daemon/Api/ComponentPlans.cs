@@ -144,6 +144,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.MachineLoss.Describe(input.State.Settings, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
+        reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
         reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteFor(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(StandbyAlerts.ForNewComponents(input.State, specs));

@@ -32,6 +32,20 @@ internal static class ReplyFilters
 
     public static void Routes(Visibility sees, ListRoutesReply reply) => reply.Routes.Keep(route => sees.Host(route.Host));
 
+    /// <summary>The error of a whole request may name the other host names in it.</summary>
+    public static void Certificates(Visibility sees, GetHttpsStatusReply reply)
+    {
+        reply.Certificates.Keep(name => sees.Host(name.Host));
+        foreach (
+            var name in reply.Certificates.Where(name =>
+                !sees.Cluster && name.Detail.Length > 0 && name.State == Model.CertificateStatus.Failed
+            )
+        )
+        {
+            name.Detail = "an administrator of the cluster can see the reason";
+        }
+    }
+
     public static void Traffic(Visibility sees, GetTrafficReply reply)
     {
         reply.Traffic.Keep(item => item.Instance.Length > 0 ? sees.Component(item.Instance) : sees.Host(item.Host));

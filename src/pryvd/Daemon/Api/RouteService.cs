@@ -30,6 +30,29 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         return Task.FromResult(reply);
     }
 
+    public override Task<GetHttpsStatusReply> GetHttpsStatus(GetHttpsStatusRequest request, ServerCallContext context)
+    {
+        var state = host.RequireStore().Read().State;
+        if (!state.Running.Components.ContainsKey(Hosting.FrontDoorFile.Proxy))
+        {
+            throw Errors.NotFound("HTTPS is not enabled.");
+        }
+
+        var proxies = state.Running.Assignments.ForComponent(Hosting.FrontDoorFile.Proxy).ToList();
+        var status = state.Vars.Find(new VarName(VarScope.Cluster, CertificateStatus.Key));
+        var certificates = CertificateStatus.Parse(status is { IsSecret: false } ? ExtraVar.Unquote(status.Json) : "");
+        return Task.FromResult(
+            new GetHttpsStatusReply
+            {
+                Proxies = proxies.Count,
+                HealthyProxies = proxies.Count(proxy =>
+                    state.Nodes.Find(proxy.Node) is { } node && RouteTable.IsServing(state, proxy, node)
+                ),
+                Certificates = { certificates.Select(name => name.ToProto()) },
+            }
+        );
+    }
+
     public override Task WatchRoutes(
         WatchRoutesRequest request,
         IServerStreamWriter<ListRoutesReply> responseStream,

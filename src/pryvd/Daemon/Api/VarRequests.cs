@@ -95,7 +95,7 @@ internal static class VarRequests
             throw Errors.Invalid(rejection.Message);
         }
 
-        if (FrontDoorVars.Validate(name.Key, json) is { } proxyError)
+        if (FrontDoorVars.Validate(name, json) is { } proxyError)
         {
             throw Errors.Invalid(proxyError);
         }

@@ -54,6 +54,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             reply.Notes.Add(conflict);
         }
 
+        reply.Notes.AddRange(names.Select(name => FrontDoorVars.FindWarning(before.State, name)).OfType<string>());
         return await WithUsesAsync(reply, before, names, context);
     }
 

@@ -102,7 +102,9 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
     private bool Serves(Component component, string host) =>
         component
             .Spec.Routes.Where(route => !route.IsPrivate)
-            .SelectMany(route => RouteTable.NamesOf(state, component, route).Append(route.Host))
+            .SelectMany(route =>
+                RouteTable.NamesOf(state, component, route).Append(route.Host).Append(HostPattern.ToWildcard(route.Host))
+            )
             .Contains(host, StringComparer.OrdinalIgnoreCase);
 
     private bool All(IReadOnlyList<string?> components) => components.Count == 0 ? Cluster : components.All(Component);

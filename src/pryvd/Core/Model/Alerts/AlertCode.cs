@@ -143,6 +143,15 @@ public sealed record AlertCode(
         "pryvd route list"
     );
 
+    public static readonly AlertCode RouteOmitted = Register(
+        "route_omitted",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "A route is left out of the proxies' configuration, because it would keep them from starting.",
+        "Visitors cannot reach this route. Other routes are not affected.",
+        "pryvd route list --namespace {name}"
+    );
+
     public static readonly AlertCode RejectedByPeer = Register(
         "rejected_by_peer",
         NoticeKind.Cluster,

@@ -1,3 +1,4 @@
+using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
 
 namespace Pryvd.Model.Components;
@@ -20,6 +21,7 @@ public static class RouteTable
     {
         var hosts = new SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>>(StringComparer.Ordinal);
         var declared = new Dictionary<string, RouteSpec>(StringComparer.Ordinal);
+        var owners = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var component in state.Running.Components.Values.Where(item => !item.Deleting && includes(item.Name)))
         {
             foreach (var route in component.Spec.Routes.Where(route => !route.IsPrivate))
@@ -28,6 +30,7 @@ public static class RouteTable
                 {
                     GetOrAddTargets(hosts, host, route.Path);
                     declared.TryAdd(host + route.Path, route);
+                    owners.TryAdd(host, component.Name);
                 }
             }
         }
@@ -52,6 +55,11 @@ public static class RouteTable
                 ],
                 IsSticky = declared.GetValueOrDefault(host.Key) is { IsSticky: true },
                 Redirect = declared.GetValueOrDefault(host.Key)?.Redirect ?? "",
+
+                // A host name that no component declares any more is here because of an instance that still serves it.
+                Namespace = NamespaceName.OfComponent(
+                    owners.GetValueOrDefault(host.Key) ?? host.Value.Values.First()[0].Instance.Component
+                ),
             }),
         ];
     }
@@ -150,12 +158,15 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
     /// <summary>The host name to which all paths without a route of their own are redirected, or empty.</summary>
     public string Redirect { get; init; } = "";
 
+    /// <summary>The namespace that owns the host name.</summary>
+    public string Namespace { get; init; } = NamespaceName.Default;
+
     /// <summary>All targets of the host name, for any path.</summary>
     public IEnumerable<RouteTarget> AllTargets => Targets.Concat(Paths.SelectMany(path => path.Targets));
 
     public bool Equals(Route? other) =>
         other is not null
-        && (Host, IsSticky, Redirect) == (other.Host, other.IsSticky, other.Redirect)
+        && (Host, IsSticky, Redirect, Namespace) == (other.Host, other.IsSticky, other.Redirect, other.Namespace)
         && Targets.SequenceEqual(other.Targets)
         && Paths.SequenceEqual(other.Paths);
 

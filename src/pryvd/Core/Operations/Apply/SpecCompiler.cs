@@ -66,6 +66,11 @@ internal static class SpecCompiler
         }
 
         specs = [.. specs.Select(spec => InNamespace(state, space, spec))];
+        if (specs.Select(ProxyRoutes.FindError).OfType<string>().FirstOrDefault() is { } unservable)
+        {
+            throw Errors.Invalid(unservable);
+        }
+
         var compose = files.FindAll(file => file.FromCompose);
         var converted = compose.Count == files.Count ? specs : Read(compose).Specs;
         var projects = converted.Select(spec => RequestNames.Component(space, spec.Name)).ToList();

@@ -13,18 +13,22 @@ namespace Pryvd.Agent.Files;
 /// <param name="previous">The template data for the previous cluster state, or null if there is none.</param>
 internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateData? previous)
 {
+    private const string AllNamespaces = "*";
+
     private readonly string _group = state.Nodes.Find(self.Node)?.Group ?? "";
     private readonly Dictionary<string, TemplateList<TemplateInstance>> _instances = new(StringComparer.Ordinal);
     private readonly ListCache _cache = previous?._cache ?? new ListCache();
     private TemplateList<TemplateNode>? _nodes;
     private readonly Dictionary<string, TemplateList<Route>> _routes = new(StringComparer.Ordinal);
+    private ILookup<string, string>? _namespaceOfHost;
 
     public AgentSelf Self => self;
 
     public string Group => _group;
 
     /// <summary>Resolves a variable for a component on this node. Returns null if it is not set.</summary>
-    public ExtraVar? Variable(string component, string key) => VarResolution.Find(state, self.Name, _group, component, key);
+    public ExtraVar? Variable(string component, string key) =>
+        VarResolution.Find(state, self.Name, _group, component, key) ?? NamespaceLogin(component, key);
 
     /// <summary>Returns the role of a replica, or null if the instance is not replicated.</summary>
     public RoleInfo? RoleOf(Assignment assignment) => RoleInfo.From(state, assignment);
@@ -77,13 +81,21 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     public TemplateList<Route> RoutesFor(Assignment reader)
     {
         var own = NamespaceName.OfComponent(reader.Instance.Component);
-        var pattern = own == NamespaceName.Default && !PartNetworks.IsIsolated(reader) ? "*" : own;
+        return RoutesIn(own == NamespaceName.Default && !PartNetworks.IsIsolated(reader) ? AllNamespaces : own);
+    }
+
+    private TemplateList<Route> RoutesIn(string pattern)
+    {
         if (!_routes.TryGetValue(pattern, out var list))
         {
             var routes = RouteTable.Build(state, self.Node, component =>
                 NamespaceName.Matches(pattern, NamespaceName.OfComponent(component))
             );
-            list = TemplateList<Route>.CreateOrReuse([.. routes], _cache.Routes.GetValueOrDefault(pattern), TemplateValues.From);
+            list = TemplateList<Route>.CreateOrReuse(
+                [.. ProxyRoutes.From(routes).Served],
+                _cache.Routes.GetValueOrDefault(pattern),
+                TemplateValues.From
+            );
             _routes[pattern] = _cache.Routes[pattern] = list;
         }
 
@@ -96,6 +108,18 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
         && ReferenceEquals(state.Nodes, other.Nodes)
         && ReferenceEquals(state.Addresses, other.Addresses)
         && ReferenceEquals(state.Running, other.Running);
+
+    /// <summary>Lets the proxy of the default namespace read the login that another namespace has set for its own host name.</summary>
+    private ExtraVar? NamespaceLogin(string component, string key)
+    {
+        if (HostLogins.HostOf(key) is not { } host || NamespaceName.IsQualified(component))
+        {
+            return null;
+        }
+
+        _namespaceOfHost ??= RoutesIn(AllNamespaces).Items.ToLookup(route => route.Host, route => route.Namespace);
+        return _namespaceOfHost[host].FirstOrDefault() is { } space ? HostLogins.Find(state, space, key) : null;
+    }
 
     private TemplateInstance? ToTemplateInstance(Assignment assignment) =>
         state.Nodes.Find(assignment.Node) is not { } node

@@ -45,6 +45,7 @@ internal static class TemplateValues
     public static FluidValue From(Route route) =>
         Record(
             ("host", Text(HostPattern.ToWildcard(route.Host))),
+            ("namespace", Text(route.Namespace)),
             ("targets", From(route.Targets)),
             (
                 "paths",
