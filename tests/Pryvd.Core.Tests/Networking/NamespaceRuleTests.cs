@@ -143,6 +143,17 @@ public sealed class NamespaceRuleTests
     }
 
     [Fact]
+    public void A_scheduled_container_is_confined_and_needs_the_newest_nodes()
+    {
+        _world.Ok(Set(Staging));
+        var job = Put(Staging, "schedule: '@daily'\nparts: { job: { image: app, run: once } }");
+
+        _world.Ok(job);
+
+        Assert.Equal(CommandVersions.Seventh, CommandVersions.RequiredBy(job));
+    }
+
+    [Fact]
     public void A_recovery_cancels_the_expiry()
     {
         _world.Ok(Set(Staging with { ExpiresMs = 10 }));

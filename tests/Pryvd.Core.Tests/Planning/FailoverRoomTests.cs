@@ -1,4 +1,5 @@
 using Pryvd.Health;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Planning;
 
@@ -60,6 +61,44 @@ public sealed class FailoverRoomTests
 
         Put(Big("db", HomePolicy.Standby) with { Resources = new(0, 400) });
         Assert.True(Assignments.Find(Other)!.Wanted);
+    }
+
+    [Theory]
+    [InlineData("_pr_shop", 50, false)]
+    [InlineData("_pr_shop", 51, true)]
+    [InlineData("shop", 1, true)]
+    public void Only_a_namespace_with_an_ordinary_priority_makes_room_for_a_standby(string name, int priority, bool blocks)
+    {
+        Put(Big(name) with { Priority = priority });
+
+        Assert.Equal(blocks, Obstacle is not null);
+    }
+
+    [Theory]
+    [InlineData("web", false, true)]
+    [InlineData("web", true, false)]
+    [InlineData("_qa_web", false, false)]
+    public void A_preview_gives_way_only_if_production_has_no_other_node(string name, bool hasSpareNode, bool givesWay)
+    {
+        var (preview, web) = (new InstanceId("_pr_shop", 0), new InstanceId(name, 0));
+        Put(Big(preview.Component));
+        _world.AddNode("n3", Capacity);
+        Put(Big(name, HomePolicy.Anywhere) with { Exclusive = false });
+        if (hasSpareNode)
+        {
+            _world.AddNode("n4", Capacity);
+        }
+
+        _world.SetState("n3", NodeState.Dead);
+        _world.Settle();
+
+        Assert.Equal(givesWay, !Assignments.Find(preview)!.Wanted);
+        Assert.Equal(givesWay || hasSpareNode, Assignments.Find(web)!.Node != _world.Node("n3").Id);
+        Assert.True(Assignments.Find(Db)!.Wanted);
+
+        _world.PutComponent(Big(name, HomePolicy.Anywhere) with { Exclusive = false, Count = 0 });
+        _world.Settle();
+        Assert.True(Assignments.Find(preview)!.Wanted);
     }
 
     private static ComponentSpec Big(string name, HomePolicy home = HomePolicy.Wait) =>

@@ -51,6 +51,9 @@ public sealed class NamespaceServiceTests(OneNode cluster) : IClassFixture<OneNo
         await RunAsync("", "namespace delete qa --purge --yes");
         Assert.Empty(Variables());
         Assert.Same(production, Assert.Single(State.Running.Components).Value);
+
+        await RunAsync("", "namespace create qa");
+        await RunAsync("qa", "var rollback token", exitCode: ExitCode.NotFound);
     }
 
     [Theory]

@@ -167,6 +167,24 @@ internal static class AlertSituations
                 )
             )
         ),
+        ["credential_expiring"] = world =>
+            world.State with
+            {
+                Grants = world.State.Grants.Add(
+                    "ci",
+                    new Grant
+                    {
+                        Name = "ci",
+                        Role = AccessRole.Deploy,
+                        Namespace = "",
+                        KeyHash = Make.Hash(1),
+                        ProofKey = Make.Hash(2),
+                        CreatedMs = Make.StartMs - (84L * DayMs),
+                        ExpiresMs = Make.StartMs + (6L * DayMs),
+                        CreatedBy = "root",
+                    }
+                ),
+            },
         ["job_running"] = world => WithJob(world.State, Job("roll") with { State = JobState.Running }),
         ["mixed_versions"] = Change(node => node with { Version = "0.4.0" }),
         ["notifications_silenced"] = With(world =>

@@ -86,6 +86,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         {
             IsTakenOver = running is not null,
             IsApplied = true,
+            IsInNamespace = call.IsOutsideDefaultNamespace,
         };
         if (
             running is not null

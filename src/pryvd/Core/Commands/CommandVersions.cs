@@ -56,7 +56,7 @@ public static class CommandVersions
     /// record of a removed user, or a component's earlier specs for automatic rollback.
     /// </summary>
     public static uint PreferredBy(CommandEnvelope command) =>
-        command.CommandCase is Case.PutComponent or Case.DeleteComponent or Case.RemoveUsers
+        command.CommandCase is Case.PutComponent or Case.DeleteComponent or Case.DeleteNamespace or Case.RemoveUsers
         || command.PutJob is { Users.Count: > 0 }
         || ChangesHistory(command)
             ? Math.Max(Known, RequiredBy(command))

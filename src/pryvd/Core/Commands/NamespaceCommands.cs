@@ -73,6 +73,26 @@ internal static class NamespaceCommands
         {
             VarWrites.Delete(transaction, item.Name);
         }
+
+        if (state.Cluster!.ClusterVersion >= CommandVersions.Seventh)
+        {
+            DeleteHistories(transaction, space);
+        }
+    }
+
+    /// <summary>The next owner of the name could otherwise roll a deleted secret back.</summary>
+    private static void DeleteHistories(StateTransaction transaction, string space)
+    {
+        var deleted = transaction.State.Vars.AllDeleted().Where(item => NamespaceName.OfScope(item.Name.Scope) == space);
+        foreach (var item in deleted.Where(item => item.OldestVersion < item.Version))
+        {
+            for (var version = item.OldestVersion; version < item.Version; version++)
+            {
+                transaction.RemoveVersion(item.Name, version);
+            }
+
+            transaction.Put(item with { OldestVersion = item.Version }, isNewVersion: false);
+        }
     }
 
     /// <summary>Returns the applied components of a namespace, including the deleted ones that are not purged.</summary>

@@ -43,6 +43,9 @@ public sealed record VarTable
     /// <summary>Returns all variables that are not deleted, sorted by name.</summary>
     public IEnumerable<ExtraVar> All() => Scopes.Values.SelectMany(scope => scope.Values).Where(item => !item.Deleted);
 
+    /// <summary>Returns the deleted variables that still have a record.</summary>
+    public IEnumerable<ExtraVar> AllDeleted() => Tombstones.Select(item => FindAny(item.Name)!);
+
     /// <summary>Builds a table from many variables at once. The names must be unique.</summary>
     public static VarTable From(IReadOnlyList<ExtraVar> items) =>
         new()

@@ -329,7 +329,7 @@ internal static class Buckets
                 assignment,
                 node
             ),
-            NodeState.Draining or NodeState.Ready => DisplacedClones.Classify(input, component, assignment)
+            NodeState.Draining or NodeState.Ready => Displacement.Classify(input, component, assignment)
                 ?? OnReadyNode(component, assignment, node),
             NodeState.Decommissioning => new ClassifiedInstance(
                 assignment.Instance,

@@ -68,7 +68,7 @@ public static class Destinations
 
     /// <summary>
     /// Returns the planner input for a failover. The node with the standby copy counts as ready, even if it is cordoned or
-    /// draining, and its clones reserve nothing.
+    /// draining, and the instances that give way reserve nothing.
     /// </summary>
     private static PlanInput OpenForFailover(PlanInput input, Assignment assignment, NodeId? requested)
     {
@@ -87,7 +87,7 @@ public static class Destinations
 
         return input with
         {
-            State = DisplacedClones.WithoutReservations(state, standbyNode.Id) with
+            State = Displacement.WithoutReservations(state, standbyNode.Id, assignment.Spec) with
             {
                 Nodes = state.Nodes.Put(standbyNode with { State = NodeState.Ready, Cordoned = false }),
             },

@@ -10,7 +10,7 @@ public static class FailoverRoom
 {
     /// <summary>
     /// Returns what would block a failover to the node, or null. The other instances that would fail over from the same machine
-    /// count too. The CPU and memory of clones do not count (<see cref="DisplacedClones"/>).
+    /// count too. The CPU and memory of instances that give way do not count (<see cref="Displacement"/>).
     /// </summary>
     public static string? FindObstacle(AssignmentTable assignments, Assignment assignment, NodeId node, NodeCapacity capacity)
     {
@@ -21,7 +21,7 @@ public static class FailoverRoom
             );
         var reserved = assignments
             .On(node)
-            .Where(other => other.Spec.Cloned is null)
+            .Where(other => !Displacement.GivesWay(other, assignment.Spec))
             .Concat(arriving)
             .Select(other => other.Spec.Resources);
         var needed = assignment.Spec.Resources;

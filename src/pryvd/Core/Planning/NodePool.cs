@@ -37,7 +37,7 @@ internal sealed class NodePool
             {
                 slot.Add(
                     assignment.Instance,
-                    DisplacedClones.ReservationOf(input, assignment),
+                    Displacement.ReservationOf(input, assignment),
                     assignment.AllPorts,
                     IsStarting(input, assignment)
                 );

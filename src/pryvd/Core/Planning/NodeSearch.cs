@@ -82,6 +82,20 @@ internal sealed class NodeSearch
         return best;
     }
 
+    /// <summary>Returns the best node on which the instance fits once other instances have given way, or null.</summary>
+    public Candidate? BestByDisplacing(InstanceId instance, int? parallel)
+    {
+        var spec = _component.Spec;
+        var slots =
+            from slot in _pool.All
+            where slot.Ineligibility is null && Obstacle.FindInTags(slot, spec) is null
+            let available = Displacement.AvailableTo(_input, slot.Node.Id, spec)
+            where Obstacle.FindInCapacity(slot, spec, instance, available, parallel) is null
+            orderby _counts.On(slot), slot.FreeShare descending
+            select slot;
+        return slots.FirstOrDefault() is { } best ? new Candidate(best, _counts.On(best), []) : null;
+    }
+
     /// <summary>Assigns the instance to the node and returns its port numbers, or null if no ports are left.</summary>
     public IReadOnlyDictionary<string, int>? Assign(Candidate candidate, InstanceId instance)
     {

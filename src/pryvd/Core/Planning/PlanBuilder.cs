@@ -18,6 +18,7 @@ internal sealed class PlanBuilder
     private readonly ILookup<string, ClassifiedInstance> _byComponent;
     private bool _isWatching;
     private bool? _isFreeingCapacity;
+    private bool? _hasDisplaceable;
 
     public PlanBuilder(PlanInput input)
     {
@@ -253,6 +254,11 @@ internal sealed class PlanBuilder
             return _decisions.Count > count;
         }
 
+        if (item.Bucket == Bucket.ReplaceFromDead && PlaceByDisplacing(item, search, parallel))
+        {
+            return true;
+        }
+
         var key = string.Create(
             CultureInfo.InvariantCulture,
             $"{search.RequirementsKey}/{parallel}/{(item.Component.Spec.IsReplicated ? item.Instance.First : default)}"
@@ -276,6 +282,24 @@ internal sealed class PlanBuilder
         }
 
         Assign(item, best.Slot, ports, PlanExplainer.DescribeChoice(best));
+        return true;
+    }
+
+    /// <summary>Uses the room of instances that give way, but only if no node has free room. The next plan stops them.</summary>
+    private bool PlaceByDisplacing(ClassifiedInstance item, NodeSearch search, int? parallel)
+    {
+        _hasDisplaceable ??= Input.Running.Assignments.All.Any(Displacement.MayBeDisplaced);
+        if (
+            !_hasDisplaceable.Value
+            || search.Best(item.Instance, parallel: null) is not null
+            || search.BestByDisplacing(item.Instance, parallel) is not { } best
+            || search.Assign(best, item.Instance) is not { } ports
+        )
+        {
+            return false;
+        }
+
+        Assign(item, best.Slot, ports, $"no node has room, so clones or namespaces on node {best.Slot.Node.Name} give way");
         return true;
     }
 

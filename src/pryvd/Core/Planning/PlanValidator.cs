@@ -330,11 +330,20 @@ public static class PlanValidator
 
     private static IEnumerable<string> ValidateNode(PlanInput input, NodeId node, IReadOnlyList<Decision> decisions)
     {
+        var failingOver = decisions
+            .Where(decision => decision.Bucket == Bucket.ReplaceFromDead)
+            .Select(decision => input.Running.Components[decision.Instance.Component].Spec)
+            .ToList();
+        Resources ReservationOf(Assignment resident) =>
+            failingOver.Exists(spec => Displacement.GivesWay(resident, spec))
+                ? Resources.None
+                : Displacement.ReservationOf(input, resident);
+
         var onNode = input
             .Running.Assignments.On(node)
             .ToDictionary(
                 assignment => assignment.Instance,
-                assignment => (Resources: DisplacedClones.ReservationOf(input, assignment), Ports: assignment.AllPorts)
+                assignment => (Resources: ReservationOf(assignment), Ports: assignment.AllPorts)
             );
         var before = Sum(onNode.Values.Select(item => item.Resources));
         foreach (var decision in decisions)

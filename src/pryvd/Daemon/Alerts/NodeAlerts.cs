@@ -78,6 +78,7 @@ internal static class NodeAlerts
             .Concat(NetworkAlerts.Collect(cluster))
             .Concat(SharedHosts.Collect(cluster.Running))
             .Concat(OmittedRoutes.Collect(cluster))
+            .Concat(CredentialAlerts.Collect(cluster, nowMs))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
             .Concat(StandbyAlerts.Collect(cluster))
             .Concat(TakeoverAlerts.Collect(cluster, nowMs))

@@ -15,6 +15,7 @@ internal sealed class AccessCheck(NodeHost host, ClusterBackups backups) : Inter
 {
     private const string StatusMethod = "/pryv.v1.Cluster/GetStatus";
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan FirstMessageTimeout = TimeSpan.FromSeconds(1);
 
     public Logins Logins { get; } = new(host);
 
@@ -58,8 +59,45 @@ internal sealed class AccessCheck(NodeHost host, ClusterBackups backups) : Inter
         DuplexStreamingServerMethod<TRequest, TResponse> continuation
     ) =>
         PermitOf(context) is { } permit
-            ? RunAsync(permit, context, call => continuation(call.Checked(requestStream), call.Filtered(responseStream), call))
+            ? DuplexAsync(permit, requestStream, context, call =>
+                continuation(call.Checked(requestStream), call.Filtered(responseStream), call)
+            )
             : continuation(requestStream, responseStream, context);
+
+    /// <summary>Only its first message tells the audit log what a refused stream was for.</summary>
+    private async Task DuplexAsync<TRequest>(
+        Permit permit,
+        IAsyncStreamReader<TRequest> requests,
+        ServerCallContext context,
+        Func<CheckedCall, Task> handle
+    )
+        where TRequest : class
+    {
+        var isAdmitted = false;
+        try
+        {
+            await RunAsync(permit, context, call =>
+            {
+                isAdmitted = true;
+                return handle(call);
+            });
+        }
+        catch (RpcException refusal) when (refusal.StatusCode == StatusCode.PermissionDenied)
+        {
+            if (!isAdmitted)
+            {
+                using var timeout = new CancellationTokenSource(FirstMessageTimeout, host.Clock);
+                await ((Task)requests.MoveNext(timeout.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            if (AuditedCalls.SubjectOf(requests.Current) is { Length: > 0 } subject)
+            {
+                AuditLog.SetSubject(context, subject);
+            }
+
+            throw;
+        }
+    }
 
     private Permit? PermitOf(ServerCallContext context)
     {

@@ -4,6 +4,8 @@ using Pryvd.Backup;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Model.Copies;
+using Pryvd.Model.Namespaces;
 
 namespace Pryvd.Api;
 
@@ -15,14 +17,23 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
 
     private readonly Channel<bool> _listings = Channel.CreateBounded<bool>(MaxConcurrentListings);
 
+    /// <summary>Whether a backup is of a component outside the default namespace that has been purged since.</summary>
+    public static bool IsFromBeforePurge(ClusterState state, StoredBackup backup) =>
+        Visibility.ComponentOfBackup(backup.Subject) is { } component
+        && NamespaceName.IsQualified(component)
+        && CopyPolicy.IsPurged(state, component, backup.Generation);
+
+    /// <summary>A name may go to another team after a purge, so the credential of a namespace gets no backup from before it.</summary>
     public async Task<IReadOnlyList<StoredBackup>> ListAsync(ServerCallContext context)
     {
         await _listings.Writer.WriteAsync(true, context.CancellationToken);
         try
         {
             var stored = await (await OpenAsync(context)).ListAsync(context.CancellationToken);
-            var running = host.RequireStore().Read().State.Running;
-            return [.. stored.Select(backup => backup.WithProject(running))];
+            var state = host.RequireStore().Read().State;
+            var isLimited = Caller.GrantOf(context) is { IsClusterWide: false };
+            var usable = stored.Where(backup => !isLimited || !IsFromBeforePurge(state, backup));
+            return [.. usable.Select(backup => backup.WithProject(state.Running))];
         }
         catch (ResticException failure)
         {

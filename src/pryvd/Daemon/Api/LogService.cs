@@ -41,7 +41,7 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
     ) =>
         RunAsync(context, session =>
             new DatacenterLogSearch(session, host.Options.Datacenter).RunAsync(
-                request,
+                Caller.GrantOf(context) is { IsClusterWide: false } ? SincePurge(session.Store.Read().State, request) : request,
                 watches.Writer(responseStream, context),
                 context.CancellationToken
             )
@@ -50,6 +50,19 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
     /// <summary>Reads only the output stored on this node. Other nodes call this when they relay output.</summary>
     public Task ReadLocal(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
         RunAsync(context, _ => ReadLocalAsync(Validate(request), request, watches.Writer(responseStream, context), context));
+
+    /// <summary>Collected lines outlive a purge, and the name may then belong to another team.</summary>
+    internal static FindLogsRequest SincePurge(Model.ClusterState state, FindLogsRequest request)
+    {
+        var component = request.Subject.Split('/')[0];
+        if (!Model.Namespaces.NamespaceName.IsQualified(component) || state.Running.EmptyFrom(component) == 0)
+        {
+            return request;
+        }
+
+        var appliedMs = state.Running.Versions.ForComponent(component).FirstOrDefault()?.TimeMs ?? state.TimeMs;
+        return new FindLogsRequest(request) { SinceMs = Math.Max(request.SinceMs, appliedMs) };
+    }
 
     private Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> read) =>
         watches.RunAsync(context, async session =>

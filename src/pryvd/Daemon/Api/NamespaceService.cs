@@ -85,6 +85,13 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
         return reply;
     }
 
+    /// <summary>The variables are deleted after the last component, and only if the namespace does not exist by then.</summary>
+    private static bool IsBeingPurged(ClusterState state, string name) =>
+        state.Running.Components.Values.Any(item =>
+            item is { Deleting: true, DataRetention: Model.Components.DataRetention.Purged, Spec.Owner: "" }
+            && NamespaceName.OfComponent(item.Name) == name
+        );
+
     private static NamespaceInfo ToProto(ClusterState state, string name)
     {
         var space = state.Settings.Namespaces.GetValueOrDefault(name) ?? new NamespaceSetting(name);
@@ -138,6 +145,13 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
         if (old.Version == 0 && !request.Create)
         {
             throw Errors.NotFound(NamespaceSetting.DescribeMissing(request.Name));
+        }
+
+        if (old.Version == 0 && IsBeingPurged(host.RequireStore().Read().State, request.Name))
+        {
+            throw Errors.Conflict(
+                $"The namespace {request.Name} is still being purged. Create it when 'pryvd namespace list' no longer shows it."
+            );
         }
 
         return new VarWrite

@@ -68,6 +68,9 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// </summary>
     public bool IsApplied { get; init; }
 
+    /// <summary>Whether the project is applied to a namespace other than default, where free port numbers are not public.</summary>
+    public bool IsInNamespace { get; init; }
+
     /// <summary>
     /// Whether the caller builds the images. False when a running compose project is migrated, because its existing images are
     /// reused.

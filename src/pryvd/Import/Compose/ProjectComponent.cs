@@ -32,7 +32,7 @@ internal sealed class ProjectComponent(
         component.Add("home", "move");
         var ports = new ProjectPorts(services);
         ports.AddExposed(ExtensionKeys.UndeclaredRoutePorts(document));
-        ports.Write(component);
+        ports.Write(component, opensFreePorts: !environment.IsInNamespace);
         var (others, networks) = (
             new ServiceGraph(services),
             new ProjectNetworks(

@@ -64,7 +64,7 @@ internal sealed class ProjectPorts
         }
     }
 
-    public void Write(ComponentFileWriter component)
+    public void Write(ComponentFileWriter component, bool opensFreePorts)
     {
         if (_routes.Count > 0)
         {
@@ -73,7 +73,7 @@ internal sealed class ProjectPorts
 
         if (_published.Count > 0)
         {
-            component.Group("ports", () => _published.ForEach(port => component.Add(port.Name, port.Entries())));
+            component.Group("ports", () => _published.ForEach(port => component.Add(port.Name, port.Entries(opensFreePorts))));
         }
     }
 
@@ -216,7 +216,7 @@ internal sealed class ProjectPorts
         /// <summary>Comma-separated bind addresses; empty for all.</summary>
         public string Address { get; init; } = "";
 
-        public IEnumerable<(string Key, string Value)> Entries()
+        public IEnumerable<(string Key, string Value)> Entries(bool opensFreePorts)
         {
             yield return ("part", Service.Name);
             yield return (UsesHostNetwork ? "node" : "port", Port.Number.ToString(CultureInfo.InvariantCulture));
@@ -238,7 +238,7 @@ internal sealed class ProjectPorts
             {
                 yield return ("address", Address);
             }
-            else if (Port.IsEphemeral)
+            else if (Port.IsEphemeral && opensFreePorts)
             {
                 // Compose publishes this port on a random free host port, so the port has no fixed number on the node. Mark it as
                 // public, because pryvd's private network would otherwise block such a port.

@@ -152,6 +152,15 @@ public sealed record AlertCode(
         "pryvd route list --namespace {name}"
     );
 
+    public static readonly AlertCode CredentialExpiring = Register(
+        "credential_expiring",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "A credential that was granted for at least four weeks expires within a week.",
+        "Commands that use {name} will be refused.",
+        "pryvd access list"
+    );
+
     public static readonly AlertCode RejectedByPeer = Register(
         "rejected_by_peer",
         NoticeKind.Cluster,

@@ -120,11 +120,12 @@ public static partial class SpecRules
             );
         }
 
-        if (spec.Parts.Count > 0)
+        if (spec.Parts.FirstOrDefault(part => !RunOnce.AppliesTo(part)) is { } server)
         {
             yield return new SpecError(
                 "schedule",
-                "a component with parts runs continuously; move the scheduled work into a separate component"
+                $"the part {server.Name} runs continuously; give it 'run: once' ('restart: no' in a compose file), or move the "
+                    + "scheduled work into a separate component"
             );
         }
         else if (!RunOnce.AppliesTo(spec) || spec.EachBoot)

@@ -19,6 +19,7 @@ public static class SpecVersions
             var required = SpecFields.Table.RequiredVersion(spec.RootElement, newest);
             required = HasMultiProcessPart(spec.RootElement) ? Math.Max(required, 4) : required;
             required = LegacyLimits.AreExceededBy(spec.RootElement) ? Math.Max(required, 5) : required;
+            required = HasScheduledParts(spec.RootElement) ? Math.Max(required, 7) : required;
             return specJson.Contains("${" + ClusterVariables.Prefix, StringComparison.Ordinal) ? Math.Max(required, 2) : required;
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)
@@ -26,6 +27,9 @@ public static class SpecVersions
             return 1;
         }
     }
+
+    private static bool HasScheduledParts(JsonElement spec) =>
+        spec.TryGetProperty("schedule", out _) && spec.TryGetProperty("parts", out var parts) && parts.GetArrayLength() > 0;
 
     /// <summary>
     /// Returns true if any service (part) of the component runs more than one process. Older nodes accept such a spec but start

@@ -7,7 +7,7 @@ namespace Pryvd.Model.Namespaces;
 internal static class NamespaceSpecs
 {
     /// <summary>The default priority, so that a confined namespace is never placed before production.</summary>
-    private const int MaxPriority = 50;
+    public const int MaxPriority = 50;
 
     public static ComponentSpec Adapt(NamespaceSetting space, ComponentSpec spec)
     {

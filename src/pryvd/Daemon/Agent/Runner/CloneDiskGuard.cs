@@ -7,8 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Kills the clones on this node before a disk is full, and keeps them from starting until there is space again. The node decides
-/// alone, because a migration can write faster than a leader could react.
+/// Kills the clones and the instances of namespaces on this node before a disk is full, and keeps them from starting until there
+/// is space again. The node decides alone, because a migration can write faster than a leader could react.
 /// </summary>
 internal sealed class CloneDiskGuard(AgentContext context, TimeProvider clock)
 {
@@ -27,7 +27,7 @@ internal sealed class CloneDiskGuard(AgentContext context, TimeProvider clock)
 
     /// <summary>Returns why the instance must not run now, or null if it may.</summary>
     public static string? FindObstacle(AgentContext context, InstanceId instance) =>
-        ClonesOn(context).Contains(instance.Parent) ? FindShortage(context) : null;
+        GivingWay(context).Exists(item => item.Instance == instance.Parent) ? FindShortage(context) : null;
 
     private static long ReserveOf(DriveInfo disk) =>
         Math.Clamp(disk.TotalSize / ReserveDivisor, MinReserveBytes, MaxReserveBytes);
@@ -37,27 +37,33 @@ internal sealed class CloneDiskGuard(AgentContext context, TimeProvider clock)
 
     private static string? FindShortage(AgentContext context) =>
         DisksOf(context.Self.Paths).FirstOrDefault(disk => disk.AvailableFreeSpace < ReserveOf(disk)) is { } full
-            ? $"clones are stopped on {context.Self.Name}, because less than {Quantities.FormatApproximateSize(ReserveOf(full))} "
-                + $"is free in {full.Name}. Free space there, or delete the clone"
+            ? $"namespaces and clones are stopped on {context.Self.Name}, because less than {Quantities.FormatApproximateSize(ReserveOf(full))} "
+                + $"is free in {full.Name}. Free space there, or delete them"
             : null;
 
     /// <summary>In a restore drill, every instance is a clone, and there is no production to protect.</summary>
-    private static List<InstanceId> ClonesOn(AgentContext context)
+    private static List<Assignment> GivingWay(AgentContext context)
     {
         var state = context.Session.Store.Read().State;
         var local = state.Running.Assignments.On(context.Self.Node);
         return state.Cluster?.Restoration is { IsDrill: true }
             ? []
-            : [.. local.Where(assignment => assignment.Spec.Cloned is not null).Select(assignment => assignment.Instance)];
+            : [.. local.Where(assignment => Precedences.Of(assignment.Spec) != Precedence.Production)];
     }
 
     private async Task WatchAsync(CancellationToken cancel)
     {
-        while (ClonesOn(context) is { Count: > 0 } clones)
+        while (GivingWay(context) is { Count: > 0 } instances)
         {
             if (FindShortage(context) is { } shortage)
             {
-                await KillAsync(clones, shortage, cancel);
+                await KillAsync(instances.ConvertAll(item => item.Instance), shortage, cancel);
+                return;
+            }
+
+            // Namespaces run for months, so the short interval would keep an idle node busy.
+            if (instances.TrueForAll(item => item.Spec.Cloned is null))
+            {
                 return;
             }
 
@@ -65,11 +71,11 @@ internal sealed class CloneDiskGuard(AgentContext context, TimeProvider clock)
         }
     }
 
-    private async Task KillAsync(List<InstanceId> clones, string shortage, CancellationToken cancel)
+    private async Task KillAsync(List<InstanceId> instances, string shortage, CancellationToken cancel)
     {
         foreach (var run in await context.Driver.ListAsync(cancel))
         {
-            if (run.End is null && clones.Contains(run.Instance.Parent))
+            if (run.End is null && instances.Contains(run.Instance.Parent))
             {
                 await context.Driver.StopAsync(run.Instance, run.Run, Kill, cancel);
                 context.Session.Context.Logger.LogWarning("Killed {Instance}: {Reason}.", run.Instance, shortage);

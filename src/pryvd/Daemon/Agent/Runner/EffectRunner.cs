@@ -409,6 +409,23 @@ internal sealed class EffectRunner : IAsyncDisposable
         await _post(result);
     }
 
+    /// <summary>An instance must start even if the disk of the logs is full.</summary>
+    private void DeletePurgedOutput(string component)
+    {
+        try
+        {
+            new Logs.PurgedOutput(_context.Self.Paths, () => _context.Session.Store.Read().State).Delete(component);
+        }
+        catch (IOException failure)
+        {
+            _context.Session.Context.Logger.LogWarning(
+                "The log folder of {Component} was not prepared: {Reason}",
+                component,
+                failure.Message
+            );
+        }
+    }
+
     private AgentEvent CreateFolder(Assignment assignment)
     {
         try
@@ -419,6 +436,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 _context.Session.ClusterId,
                 _context.Session.Store.Read().State
             );
+            DeletePurgedOutput(assignment.Instance.Component);
             var mustExist = assignment.HomeMade && !new ReplicaHomes(_context).MayStartEmpty(assignment);
             if (_context.Folders.Ensure(assignment with { HomeMade = mustExist }) is { } warning)
             {

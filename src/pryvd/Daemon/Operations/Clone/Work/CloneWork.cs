@@ -37,6 +37,45 @@ internal sealed class CloneWork(AgentContext context)
     public Task RemoveRuntimeFilesAsync(string folder, CancellationToken cancel) =>
         RunAsync(["/usr/bin/find", folder, "-xdev", .. RuntimeFiles, "-delete"], cancel);
 
+    /// <summary>
+    /// Makes the absolute links that lead into the original's homes lead into the clone's. Without isolation, the clone would write
+    /// into the original through them, as PostgreSQL does through the link of a tablespace.
+    /// </summary>
+    public Task RedirectLinksAsync(string folder, string original, string clone, CancellationToken cancel) =>
+        RunAsync(RedirectLinksCommand(folder, original, $"{context.Self.Paths.Homes}/{clone}"), cancel);
+
+    /// <summary>The node that wrote a link may have another data folder, so only the end of the path to the homes is compared.</summary>
+    internal static string[] RedirectLinksCommand(string folder, string original, string cloneHomes)
+    {
+        const string script = """
+            from=$1 to=$2
+            shift 2
+            for link; do
+              target=$(readlink "$link") owner=$(stat -c %u:%g "$link")
+              ln -sfn "$to/${target#*"$from"}" "$link"
+              chown -h "$owner" "$link"
+            done
+            """;
+        var from = $"/homes/{original}/";
+        return
+        [
+            "/usr/bin/find",
+            folder,
+            "-xdev",
+            "-lname",
+            $"/*{from}*",
+            "-exec",
+            "/bin/sh",
+            "-ec",
+            script,
+            "sh",
+            from,
+            cloneHomes,
+            "{}",
+            "+",
+        ];
+    }
+
     /// <returns>The id under which the snapshot appears in the node's list of data copies.</returns>
     private async Task<string> SnapshotAsync(WorkRequest request, CancellationToken cancel)
     {

@@ -181,6 +181,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         CopyStore.DeleteStaleRecords(context.Self.Paths);
         UserBackups.Prune(context.Self.Paths, State);
         DeleteOutputBefore(context.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
+        new Agent.Logs.PurgedOutput(context.Self.Paths, () => State).DeleteAll();
     }
 
     /// <summary>Deletes the log output of old jobs that the cluster no longer keeps in its job history.</summary>

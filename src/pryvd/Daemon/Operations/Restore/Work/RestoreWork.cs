@@ -70,6 +70,11 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             {
                 ReplicaHomes.RenameForClone(folder, database);
             }
+
+            if (assignment.Spec.Cloned is { IsIsolated: false } clone)
+            {
+                await new CloneWork(context).RedirectLinksAsync(folder, clone.Of, assignment.Instance.Component, cancel);
+            }
         }
 
         var error = await CheckAsync(assignment, origin, folder, cancel)

@@ -1,0 +1,103 @@
+using Pryv.Internal.V1;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Logs;
+using Pryvd.Api;
+using Pryvd.Backup;
+using Pryvd.Tests.Commands;
+using Pryvd.Tests.Identity;
+using Pryvd.Tests.Networking;
+
+namespace Pryvd.Tests.Agent;
+
+/// <summary>What the next owner of a name finds of the previous one.</summary>
+public sealed class PurgedOutputTests : IDisposable
+{
+    private const string Name = "_qa_web";
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly NetworkWorld _world = new();
+    private readonly PurgedOutput _output;
+
+    public PurgedOutputTests()
+    {
+        _output = new PurgedOutput(new AgentPaths(_folder.In("data")), () => _world.State);
+        _world.Ok(Make.Set("cluster", "pryvd.namespace.qa", """{"unconfined":true}"""));
+        Apply();
+    }
+
+    private string Log => _folder.In($"data/logs/{Name}/0/current.log");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("purged", false, false)]
+    [InlineData("purged", true, false)]
+    [InlineData("expires", false, true)]
+    [InlineData("expires", true, true)]
+    public void Output_ends_with_a_purge_even_if_the_node_sees_only_the_next_owner(string data, bool isAppliedAgain, bool stays)
+    {
+        _output.Delete(Name);
+        WriteLog();
+        Delete(data);
+        if (isAppliedAgain)
+        {
+            Apply();
+        }
+
+        _output.DeleteAll();
+
+        Assert.Equal(stays, File.Exists(Log));
+    }
+
+    [Fact]
+    public void The_next_owner_keeps_its_own_output_even_if_an_earlier_release_wrote_it()
+    {
+        Delete("purged");
+        Apply();
+        WriteLog();
+
+        _output.DeleteAll();
+        _output.DeleteAll();
+
+        Assert.True(File.Exists(Log));
+    }
+
+    [Fact]
+    public void Only_backups_from_before_the_purge_belong_to_the_previous_owner()
+    {
+        var old = BackupNow();
+        Assert.False(ClusterBackups.IsFromBeforePurge(_world.State, old));
+
+        Delete("purged");
+        Apply();
+
+        Assert.True(ClusterBackups.IsFromBeforePurge(_world.State, old));
+        Assert.False(ClusterBackups.IsFromBeforePurge(_world.State, BackupNow()));
+    }
+
+    [Fact]
+    public void A_search_of_collected_lines_starts_after_the_purge()
+    {
+        var request = new Pryv.V1.FindLogsRequest { Subject = $"{Name}/0" };
+        Assert.Equal(0, LogService.SincePurge(_world.State, request).SinceMs);
+
+        Delete("purged");
+        Apply();
+
+        Assert.Equal(_world.State.TimeMs, LogService.SincePurge(_world.State, request).SinceMs);
+    }
+
+    private StoredBackup BackupNow() =>
+        new("id", $"{Name}/0", "cluster", "n1", _world.State.Running.Components[Name].Changed.Value, default, null);
+
+    private void Apply() => _world.Run($"component: {Name}\ncommand: [serve]");
+
+    private void Delete(string data) =>
+        _world.Ok(Make.Envelope(e => e.DeleteComponent = new DeleteComponent { Name = Name, Data = data }));
+
+    private void WriteLog()
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(Log)!);
+        File.WriteAllText(Log, "a line");
+    }
+}
