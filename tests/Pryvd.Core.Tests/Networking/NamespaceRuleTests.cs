@@ -150,7 +150,19 @@ public sealed class NamespaceRuleTests
 
         _world.Ok(job);
 
-        Assert.Equal(CommandVersions.Seventh, CommandVersions.RequiredBy(job));
+        Assert.Equal(FeatureVersions.ScheduledParts, CommandVersions.RequiredBy(job));
+    }
+
+    [Fact]
+    public void An_anonymous_volume_is_accepted()
+    {
+        _world.Ok(Set(Staging));
+
+        _world.Ok(Put(Staging, "parts: { web: { image: app, data: { parts/web/app/modules: /app/modules } } }"));
+
+        var stored = _world.State.Running.Components["_staging_shop"];
+        Assert.Equal(["/app/modules"], stored.Spec.Parts[0].Folders.Keys);
+        Assert.Equal(stored.SpecJson, SpecJson.Write(NamespaceSpecs.Adapt(Staging, stored.Spec)));
     }
 
     [Fact]

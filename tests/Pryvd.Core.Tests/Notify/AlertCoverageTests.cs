@@ -14,6 +14,8 @@ public sealed class AlertCoverageTests
         AlertCode.VotersChanging,
         // An invalid setting is rejected when it is written, so this alert needs a setting from a later release or damaged keys.
         AlertCode.ReceiverUnreadable,
+        // The alert begins three weeks after the credential was granted, at the earliest.
+        AlertCode.CredentialExpiring,
     ];
 
     [Fact]

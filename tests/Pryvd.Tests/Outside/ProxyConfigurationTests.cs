@@ -8,7 +8,6 @@ using Pryvd.Alerts;
 using Pryvd.Api;
 using Pryvd.Hosting;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Tests.Commands;
 using Pryvd.Tests.Identity;
 using Pryvd.Tests.Networking;

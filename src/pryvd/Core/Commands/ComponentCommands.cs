@@ -254,7 +254,7 @@ internal static class ComponentCommands
                 + $"'{Clip.To(spec.Name, Names.MaxName)}', or is not in canonical form; apply it with this version of pryvd";
         }
 
-        if (clusterVersion < CommandVersions.Seventh && spec is { Schedule: not null, Parts.Count: > 0 })
+        if (clusterVersion < FeatureVersions.ScheduledParts && spec is { Schedule: not null, Parts.Count: > 0 })
         {
             return $"component {spec.Name}, schedule: a component with parts runs continuously; move the scheduled work into a "
                 + "separate component";

@@ -74,7 +74,7 @@ internal static class NamespaceCommands
             VarWrites.Delete(transaction, item.Name);
         }
 
-        if (state.Cluster!.ClusterVersion >= CommandVersions.Seventh)
+        if (state.Cluster!.ClusterVersion >= FeatureVersions.PurgedVariableHistory)
         {
             DeleteHistories(transaction, space);
         }

@@ -88,7 +88,8 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
     /// <summary>The variables are deleted after the last component, and only if the namespace does not exist by then.</summary>
     private static bool IsBeingPurged(ClusterState state, string name) =>
         state.Running.Components.Values.Any(item =>
-            item is { Deleting: true, DataRetention: Model.Components.DataRetention.Purged, Spec.Owner: "" }
+            item is { Deleting: true, DataRetention: Model.Components.DataRetention.Purged }
+            && Model.Projects.Project.NameOf(state.Running, item.Name) == item.Name
             && NamespaceName.OfComponent(item.Name) == name
         );
 

@@ -1,4 +1,5 @@
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
 
@@ -70,6 +72,17 @@ internal static class NamespaceSpecs
             StringComparer.Ordinal
         );
         settings.Remove(ContainerSettings.Labels);
-        return process with { Container = settings, Priority = Math.Min(process.Priority, MaxPriority) };
+
+        var folders = new SortedDictionary<string, string>(
+            process.Folders.ToDictionary(folder => folder.Key, folder => FolderOf(process.Name, folder.Key, folder.Value)),
+            StringComparer.Ordinal
+        );
+        return process with { Container = settings, Folders = folders, Priority = Math.Min(process.Priority, MaxPriority) };
     }
+
+    /// <summary>The folder of an anonymous volume could lie inside another volume, so it gets a name at the top of the home.</summary>
+    private static string FolderOf(string part, string path, string folder) =>
+        folder == $"{SpecRules.PrivateFolders}/{part}{path}"
+            ? $"anonymous-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(folder)))[..12]}"
+            : folder;
 }
