@@ -143,6 +143,8 @@ def all_jobs() -> Iterator[Job]:
     yield Job("postgres", POSTGRES, Mode.ALONE, (PACKAGES.name,))
     yield Job("postgres-administration", f"{POSTGRES} {ADMINISTRATION_STEPS}", Mode.ALONE, (PACKAGES.name,))
     yield Job("postgres-projects", f"{POSTGRES} {PROJECT_STEPS}", Mode.ALONE, (PACKAGES.name,))
+    checks = "create report_idle full_connections hung_engines hung_postmaster"
+    yield Job("postgres-checks", f"{POSTGRES} {checks}", Mode.ALONE, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
 
     groups = schedule.list_groups(dotnet.assembly("EndToEnd"))

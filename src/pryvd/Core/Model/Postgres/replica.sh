@@ -19,6 +19,7 @@ run=$REPLICA_RUN
 stall_seconds=30
 follower_wait_seconds=10
 session_seconds=30
+limit_seconds=30
 page_bytes=8192
 # Has a row only while our role can log in, and changes with its password.
 account_query="select md5(row(rolpassword, rolvaliduntil)::text) from pg_authid where rolname = '$account' and rolcanlogin and rolsuper"
@@ -620,7 +621,7 @@ end_foreign_senders() {
 }
 
 watch() {
-    local point last='' since=$SECONDS session='' session_since=0
+    local point last='' since=$SECONDS session='' session_since=0 limit_since=$SECONDS
     if [[ $role != follower && -e $PGDATA/standby.signal ]]; then
         until is_accepting "$1"; do sleep 0.1; done
         promote
@@ -633,8 +634,10 @@ watch() {
         fi
         [[ $role == follower && ! -e $run/promoted ]] || repair_account
         renew_session
-        if { [[ $(< "$run/hba_file") -nt $run/pg_hba.conf ]] && write_access; } || write_limit; then
-            pg_ctl -s reload
+        [[ $(< "$run/hba_file") -nt $run/pg_hba.conf ]] && write_access && pg_ctl -s reload
+        if ((SECONDS - limit_since >= limit_seconds)); then
+            limit_since=$SECONDS
+            write_limit && pg_ctl -s reload
         fi
         [[ $role == follower && ! -e $run/promoted ]] || continue
         point=$(stall_point 2> /dev/null)

@@ -32,6 +32,9 @@ internal sealed partial class NodeNetwork : IDisposable
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>How often nft is asked for the rules while the datagram probe finds them in place.</summary>
+    private static readonly TimeSpan RulesInterval = TimeSpan.FromSeconds(10);
+
     /// <summary>Delay between network updates, so that the changes in a busy cluster are applied in batches.</summary>
     private static readonly TimeSpan PassInterval = TimeSpan.FromMilliseconds(20);
 
@@ -75,6 +78,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private long _protectedIndex;
     private LogIndex? _reportedIndex;
     private long _verifiedAt;
+    private long _rulesVerifiedAt;
     private long _lookedUpAt;
 
     /// <param name="bind">Returns the address on which instances listen.</param>
@@ -491,8 +495,14 @@ internal sealed partial class NodeNetwork : IDisposable
             return;
         }
 
-        (_verifiedAt, _isSuspect) = (Clock.GetTimestamp(), false);
-        if (!Tunnel.IsUp() || !await _firewall.IsIntactAsync(cancel))
+        var areRulesDue = _isSuspect || Clock.GetElapsedTime(_rulesVerifiedAt) >= RulesInterval;
+        _verifiedAt = Clock.GetTimestamp();
+        if (areRulesDue)
+        {
+            (_rulesVerifiedAt, _isSuspect) = (_verifiedAt, false);
+        }
+
+        if (!Tunnel.IsUp() || (areRulesDue && !await _firewall.IsIntactAsync(cancel)))
         {
             _session.Context.Logger.LogWarning(
                 "Another program removed rules or interfaces of the private network; restoring them"
