@@ -21,9 +21,6 @@ public static class CommandVersions
     /// </summary>
     public const uint First = 1;
 
-    /// <summary>Version 7 of the Raft command set, which adds the features introduced after release 0.6.</summary>
-    public const uint Seventh = 7;
-
     /// <summary>
     /// Returns the lowest cluster version that can apply the command. This is the highest version that any of its fields, values,
     /// settings or component keys needs.
