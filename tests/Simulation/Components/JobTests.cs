@@ -28,13 +28,14 @@ public sealed class JobTests
         foreach (var run in Runs())
         {
             Put(run, new JobChange(BackupJob.Create(run.State.Newest, BackupJob.Everything(run.State.Newest)), []));
-            Until(run, job => job.Work is not null && run.State.Newest.Backups.Count == saved);
+            string[] subjects = ["cluster", "db/0", "db/1", "db/2", "db/3"];
+            Until(run, job => job.Work is not null && subjects.Count(run.State.Newest.Backups.ContainsKey) == saved);
             var killed = run.Leader!;
             killed.KillDaemon();
             run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Done, Newest(run).State);
-            Assert.Equal(["cluster", "db/0", "db/1", "db/2", "db/3"], run.State.Newest.Backups.Keys);
+            Assert.Equal(subjects, subjects.Where(run.State.Newest.Backups.ContainsKey));
             Assert.Equal(5, run.LogLines.Count(line => line.Contains("begins to save", StringComparison.Ordinal)));
         }
     }

@@ -12,10 +12,10 @@ public static class DatabaseMutants
             ".OrderBy(item => PositionOf(input, item)).ThenBy"
         ),
         new(
-            "followers are compared by positions from before they lost their primary",
+            "all followers count as equally far, so the validator accepts any of them",
             "pryvd/Core/Planning/PlanInput.cs",
-            "View.Find(copy.Node)?.Positions.GetValueOrDefault",
-            "View.Find(copy.Node)?.OldPositions?.GetValueOrDefault"
+            "? reported : null;",
+            "? reported with { Value = reported.Value * 0 } : null;"
         ),
     ];
 }
