@@ -124,7 +124,8 @@ internal sealed partial class StateTransaction
     public void PutBackup(string subject, long? timeMs = null)
     {
         Put(Tables.Backups, KeyValuePair.Create(subject, timeMs ?? TimeMs));
-        if (State.Backups.Count > Limits.Backups)
+        var timesPerSubject = State.Cluster is { ClusterVersion: >= FeatureVersions.BackupDataTime } ? 2 : 1;
+        if (State.Backups.Count > Limits.Backups * timesPerSubject)
         {
             Remove(Tables.Backups, State.Backups.MinBy(item => item.Value));
         }
