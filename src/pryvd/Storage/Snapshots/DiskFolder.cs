@@ -18,6 +18,9 @@ internal sealed class DiskFolder : IDisposable
 
     /// <summary>ELOOP, which is returned for a symbolic link that must not be followed.</summary>
     private const int TooManyLinks = 40;
+
+    /// <summary>ENXIO, which is returned for a socket. One may have taken the place of a file since the scan.</summary>
+    private const int NoSuchDevice = 6;
     private const int RemoveFolder = 0x200;
     private const int WriteNew = 0x2 | 0x40 | 0x80;
 
@@ -202,7 +205,9 @@ internal sealed class DiskFolder : IDisposable
     }
 
     private static T? Missing<T>(string name, T? none) =>
-        Marshal.GetLastPInvokeError() is Libc.NoSuchFile or Libc.NotFolder or TooManyLinks ? none : throw Failure(name);
+        Marshal.GetLastPInvokeError() is Libc.NoSuchFile or Libc.NotFolder or TooManyLinks or NoSuchDevice
+            ? none
+            : throw Failure(name);
 
     private static DiskException Failure(string name) =>
         new(Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)), Libc.LastError());
