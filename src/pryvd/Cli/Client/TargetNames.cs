@@ -9,17 +9,29 @@ namespace Pryvd.Cli.Client;
 internal static class TargetNames
 {
     /// <summary>Returns the one instance of a project or a service. The id of an instance is returned unchanged.</summary>
-    /// <exception cref="CliException">The name stands for no instance, or for several.</exception>
-    public static async Task<string> InstanceAsync(Call call, string name, ReadMode? mode = null) =>
-        (await ResolveAsync(call, name, mode)).Instances switch
+    /// <exception cref="CliException">
+    /// The name stands for no instance, or for several. The exit code is the one that 0.6 has for anything but an instance's id.
+    /// </exception>
+    public static async Task<string> InstanceAsync(Call call, string name, ReadMode? mode = null)
+    {
+        const string Forms = "name a project, a service such as shop/db, or an instance as component/number";
+        try
         {
-            [var only] => only,
-            [] => throw new CliException(ExitCode.NotFound, $"{Visible.Sanitize(name)} has no instances."),
-            var several => throw CliException.Usage(
-                $"{Visible.Sanitize(name)} has several instances: {Lines.Names([.. several])}.",
-                "name one of them"
-            ),
-        };
+            return (await ResolveAsync(call, name, mode)).Instances switch
+            {
+                [var only] => only,
+                [] => throw CliException.Failed($"{Visible.Sanitize(name)} has no instances.", Forms),
+                var several => throw CliException.Failed(
+                    $"{Visible.Sanitize(name)} has several instances: {Lines.Names([.. several])}.",
+                    "name one of them"
+                ),
+            };
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+        {
+            throw CliException.Failed(failure.Status.Detail, Forms);
+        }
+    }
 
     /// <summary>
     /// Replaces the name of a service with that of the instance that runs it, or of the component if there are several. For

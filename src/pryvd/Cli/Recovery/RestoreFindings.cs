@@ -45,7 +45,8 @@ internal static class RestoreFindings
             // After a drill, the command would go to the production cluster.
             if (!restore.Drill)
             {
-                yield return $"'pryvd component restore {project.Key} --at {Times.Rfc3339(oldest.BackupMs)}' returns both to one moment, and loses the later commits.";
+                yield return $"'pryvd component restore {project.Key} --at {Times.Rfc3339(oldest.BackupMs)}' returns both "
+                    + "to one moment, and loses the later commits.";
             }
         }
     }

@@ -15,8 +15,7 @@ namespace Pryvd.Commands;
 internal static class Deletions
 {
     /// <summary>
-    /// The leader writes to the Raft log at least this often. A longer gap in the log then
-    /// shows that the cluster was down.
+    /// The leader writes to the Raft log at least this often. A longer gap in the log shows that the cluster was down.
     /// </summary>
     public const long WriteIntervalMs = MsPerHour;
 

@@ -9,9 +9,8 @@ namespace Pryvd.Leader;
 /// </summary>
 internal static class TimeRecords
 {
-    /// <summary>Whether the last command is an hour old, or a credential or token has expired since then.</summary>
+    /// <summary>Whether the last command is an hour old, or a credential has expired since then.</summary>
     public static bool IsDue(ClusterState state, long nowMs) =>
         nowMs - state.TimeMs >= Deletions.WriteIntervalMs
-        || state.Grants.Values.Any(grant => grant.IsActive(state.TimeMs) && !grant.IsActive(nowMs))
-        || state.Tokens.Values.Any(token => token.ExpiresMs > state.TimeMs && token.ExpiresMs <= nowMs);
+        || state.Grants.Values.Any(grant => grant.IsActive(state.TimeMs) && !grant.IsActive(nowMs));
 }

@@ -69,7 +69,8 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
             if (source.FindUnknown(store.Read().State) is { Count: > 0 } unknown)
             {
                 report(
-                    $"warning: the backups of {Clip.To(string.Join(", ", unknown), MaxNamesLength)} are not restored, because these components are newer than the saved state. Apply their files, and use 'pryvd backup restore'."
+                    $"warning: the backups of {Clip.To(string.Join(", ", unknown), MaxNamesLength)} are not restored, because "
+                        + "these components are newer than the saved state. Apply their files, and use 'pryvd backup restore'."
                 );
             }
 

@@ -25,7 +25,10 @@ public static class TestedRestores
     /// </summary>
     public static long LastMs(ClusterState state, InstanceId instance) => state.Backups.GetValueOrDefault(KeyOf(instance));
 
-    /// <summary>Returns the main component of the project whose restore test should start now, or null. Tests run one at a time, between backups.</summary>
+    /// <summary>
+    /// Returns the main component of the project whose restore test should start now, or null. Tests run one at a time, between
+    /// backups.
+    /// </summary>
     public static Component? FindDue(ClusterState state, long nowMs)
     {
         var intervalMs = SettingRule.RestoreTest.Read(state.Vars);
