@@ -3,6 +3,7 @@
 import contextlib
 import pathlib
 import shutil
+from collections.abc import Iterator
 
 import lab
 from on_machines import OnMachines
@@ -124,13 +125,28 @@ class Restoring(FromLaptop):
 
 
 class RestoringTheShop(OnMachines):
+    CONNECT = ("--", "python", "-c", "import socket; socket.create_connection(('10.77.0.1', 22), 3)")
+
     def test_the_shop_of_the_previous_release_passes_a_drill_and_is_restored_on_one_machine(self) -> None:
+        with self.staged() as stage:
+            stage.use_standby()
+            self.create_shop(stage)
+            self.drill(stage, "shop")
+            self.restore(stage)
+
+    def test_the_shop_with_replicas_passes_a_drill(self) -> None:
+        with self.staged() as stage:
+            self.create_shop(stage)
+            # A running database would change the repository with its WAL.
+            stage.laptop.pryvd("component", "stop", "shop", "--yes")
+            self.drill(stage, "shop-drill")
+
+    @contextlib.contextmanager
+    def staged(self) -> Iterator[Stage]:
         with contextlib.ExitStack() as cleanup:
             stage = Stage(cleanup)
             try:
-                self.create_shop(stage)
-                self.drill(stage)
-                self.restore(stage)
+                yield stage
             except Exception:
                 stage.save_evidence()
                 raise
@@ -147,19 +163,19 @@ class RestoringTheShop(OnMachines):
         laptop.pryvd("backup", "create")
         laptop.install("new")
         laptop.pryvd("cluster", "recovery-file")
+        laptop.pryvd("exec", "shop/worker", *self.CONNECT)
 
-    def drill(self, stage: Stage) -> None:
+    def drill(self, stage: Stage, project: str) -> None:
         laptop = stage.laptop
         spare = stage.provider.install(4)
+        lab.until("no upload runs", lambda: not list((laptop.home / "backups").rglob("locks/*")), 60)
         before = fingerprint(laptop.home / "backups")
         result = laptop.json("cluster", "restore", "prod", "root@n4", "--drill", "--yes")
         self.assertEqual({"proxy", "certificates"}, set(result["not_started"]))
         inside = ["--context", "prod-drill", "exec"]
         query = ["--", "psql", "-U", "shop", "-Atc", "select item from orders"]
-        self.assertEqual("saved\n", laptop.pryvd(*inside, "shop-drill/db", *query))
-        connect = ["--", "python", "-c", "import socket; socket.create_connection(('10.77.0.1', 22), 3)"]
-        laptop.pryvd("exec", "shop/worker", *connect)
-        self.assertIn("create_connection", laptop.pryvd(*inside, "shop-drill/worker", *connect, code=1))
+        self.assertEqual("saved\n", laptop.pryvd(*inside, f"{project}/db", *query))
+        self.assertIn("create_connection", laptop.pryvd(*inside, f"{project}/worker", *self.CONNECT, code=1))
         self.assertEqual(before, fingerprint(laptop.home / "backups"))
         stage.provider.pull_the_plug(spare)
 
