@@ -12,7 +12,7 @@ public static class DatabaseMutants
             ".OrderBy(item => PositionOf(input, item)).ThenBy"
         ),
         new(
-            "all followers count as equally far, so the validator accepts any of them",
+            "all replicas count as equally far",
             "pryvd/Core/Planning/PlanInput.cs",
             "? reported : null;",
             "? reported with { Value = reported.Value * 0 } : null;"
