@@ -357,7 +357,7 @@ public sealed class ComponentCommandTests
             Command = [],
             Parts =
             [
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "db",
                     Count = 1,

@@ -162,7 +162,7 @@ public sealed class ComponentVersionTests
     [InlineData("starting", false)]
     public void A_migration_has_succeeded_once_an_instance_of_its_version_was_healthy(string state, bool hasSucceeded)
     {
-        var migrate = new ComponentSpec
+        var migrate = new PartSpec
         {
             Name = "migrate",
             Count = 1,

@@ -147,7 +147,7 @@ public sealed class UpdateStepTests
                 Command = [],
                 Parts = [Part("db", db), Part("web", web)],
             };
-        static ComponentSpec Part(string name, string command) =>
+        static PartSpec Part(string name, string command) =>
             new()
             {
                 Name = name,

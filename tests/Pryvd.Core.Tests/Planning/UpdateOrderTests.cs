@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Planning;
 /// <summary>Which compose services start first, which updates the plan warns about, and what an update waits for.</summary>
 public sealed class UpdateOrderTests
 {
-    private static readonly ComponentSpec Web = new()
+    private static readonly PartSpec Web = new()
     {
         Name = "web",
         Count = 1,
@@ -97,7 +97,7 @@ public sealed class UpdateOrderTests
         Assert.True(IsLate(version: 2, since: 37, now: 37));
     }
 
-    private static ComponentSpec Project(ComponentSpec web) =>
+    private static ComponentSpec Project(PartSpec web) =>
         TestSpec.Create("shop", 1, HomePolicy.Move) with
         {
             Parts = [web],
@@ -105,7 +105,7 @@ public sealed class UpdateOrderTests
             Routes = [new RouteSpec("shop.example", "web")],
         };
 
-    private static bool StartsFirst(ComponentSpec web, ComponentSpec? current = null) =>
+    private static bool StartsFirst(PartSpec web, ComponentSpec? current = null) =>
         UpdateOrders.WithComposeDefaults(Project(web), current).Parts[0].StartsFirst;
 
     private IEnumerable<string> Gaps(ComponentSpec spec) => UpdateOrders.FindGaps(_world.State.Running, spec);

@@ -15,7 +15,7 @@ public sealed class ProcessSelectionTests
             ComponentCommandBuilder.Spec("wiki") with
             {
                 Command = [],
-                Parts = [ComponentCommandBuilder.Spec("db"), ComponentCommandBuilder.Spec("web")],
+                Parts = [new(ComponentCommandBuilder.Spec("db")), new(ComponentCommandBuilder.Spec("web"))],
             }
         );
         PlaceAll(ComponentCommandBuilder.Spec("core", 2));

@@ -223,7 +223,7 @@ public sealed class SpecYamlTests
         };
     }
 
-    private static ComponentSpec Part(ComponentSpec any, string name, int number, Random random) =>
+    private static PartSpec Part(ComponentSpec any, string name, int number, Random random) =>
         new()
         {
             Name = name,

@@ -426,14 +426,14 @@ public sealed class ComponentTests(ITestOutputHelper output)
             Command = [],
             Parts =
             [
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "web",
                     Count = 1,
                     Command = ["/bin/web"],
                     After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy },
                 },
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "db",
                     Count = 1,
@@ -442,7 +442,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
                 .. hasMore
                     ?
                     [
-                        new ComponentSpec
+                        new PartSpec
                         {
                             Name = "worker",
                             Count = 1,
@@ -450,7 +450,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
                             After = new Dictionary<string, PartStage> { ["web"] = PartStage.Running },
                         },
                     ]
-                    : Array.Empty<ComponentSpec>(),
+                    : Array.Empty<PartSpec>(),
             ],
         };
 

@@ -24,7 +24,7 @@ internal static class SeparatePartRules
     private static string? FindUnsupported(
         ClusterState state,
         ComponentSpec whole,
-        ComponentSpec part,
+        PartSpec part,
         List<ComponentSpec> stored
     )
     {

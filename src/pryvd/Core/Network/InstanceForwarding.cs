@@ -44,7 +44,7 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
     /// <summary>The node's rules do not apply to a container with its own network stack.</summary>
     private bool UsesNodeKernel => Assignment.Spec.Parts.All(part => ContainerSettings.UseNodeKernel(part.Container));
 
-    public static bool HasSeveralContainers(ComponentSpec part) =>
+    public static bool HasSeveralContainers(PartSpec part) =>
         part is { StartsFirst: true } or { Count: > 1 } or { Nodes: > 1 };
 
     /// <summary>Returns the rules and the hosts entries with which one container reaches the other parts.</summary>
@@ -97,10 +97,10 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
             ? all.FindAll(container => container.Process.Serves)
             : all.FindAll(container => !container.Assignment.IsStandIn);
 
-    private Ipv4[] TargetsOf(ComponentSpec part) => [.. Active([.. _byPart[part.Name]]).Select(container => container.Address)];
+    private Ipv4[] TargetsOf(PartSpec part) => [.. Active([.. _byPart[part.Name]]).Select(container => container.Address)];
 
     /// <summary>Returns the address in the private network that leads to the part's containers on all nodes.</summary>
-    private Ipv4? SpreadAddress(ComponentSpec part) =>
+    private Ipv4? SpreadAddress(PartSpec part) =>
         part.Nodes > 1 && Assignment.Spec.Cloned is null
             ? state.AddressOf(AddressKeys.Part(Assignment.Spec.Name, part.Name))
             : null;
@@ -109,7 +109,7 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
     /// Returns the addresses that stand for the part instead of for one container. An ordinary copy stays reachable at its
     /// address while it starts, because it may have announced that address to another part.
     /// </summary>
-    private IEnumerable<Ipv4> StaleAddresses(ComponentSpec part, List<Ipv4> known)
+    private IEnumerable<Ipv4> StaleAddresses(PartSpec part, List<Ipv4> known)
     {
         var replaceable = part is { StartsFirst: true } or { Nodes: > 1 } ? _byPart[part.Name].ToList() : [];
         var fromDns = part.Count > 1 ? replaceable.Select(container => container.Address) : [];

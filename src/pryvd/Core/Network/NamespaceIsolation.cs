@@ -39,7 +39,7 @@ internal sealed class NamespaceIsolation
         new NamespaceIsolation(state, local).Build();
 
     /// <summary>Whether the containers of a namespace may connect to a process of a component.</summary>
-    public static bool Allows(ComponentSpec component, ComponentSpec process, string client) =>
+    public static bool Allows(ComponentSpec component, ProcessSpec process, string client) =>
         NamespaceName.OfComponent(component.Name) == client
         || process.AllowFrom.Any(pattern => NamespaceName.Matches(pattern, client));
 
@@ -74,7 +74,7 @@ internal sealed class NamespaceIsolation
         return _elements;
     }
 
-    private void AddServer(ComponentSpec spec, ComponentSpec process)
+    private void AddServer(ComponentSpec spec, ProcessSpec process)
     {
         var clients = _bridges.Where(space => Allows(spec, process, space.Key)).SelectMany(names => names).ToList();
         var isForbidden = !Allows(spec, process, NamespaceName.Default);

@@ -84,7 +84,7 @@ public static class NetworkChecks
             && address.SharesPrefix(PrivateNetwork.ParseRange(range)!.Value, Math.Min(bits, PrivateNetwork.PrefixBits));
     }
 
-    private static bool RendersAddress(ComponentSpec process) =>
+    private static bool RendersAddress(ProcessSpec process) =>
         process.Files.Any(file =>
             file is { OnChange: FileChange.Restart, IsText: false }
             && file.Template.Contains(".address", StringComparison.Ordinal)

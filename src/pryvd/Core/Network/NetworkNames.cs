@@ -14,7 +14,7 @@ public sealed record NetworkName(string Name, Ipv4 Address, ComponentSpec Spec)
     /// <summary>
     /// The component's service (part) that the host name resolves to, or null if the name refers to the whole component.
     /// </summary>
-    public ComponentSpec? Part { get; init; }
+    public PartSpec? Part { get; init; }
 
     /// <summary>Whether the host name resolves to one specific instance.</summary>
     public bool IsInstance { get; init; }
@@ -87,7 +87,7 @@ public static class NetworkNames
     /// Returns the container networks that a process joins. As in compose, all processes of a project share the project's default
     /// network.
     /// </summary>
-    private static IEnumerable<string> NetworksOf(ComponentSpec spec, ComponentSpec process) =>
+    private static IEnumerable<string> NetworksOf(ComponentSpec spec, ProcessSpec process) =>
         process.Networks.Append($"{NamespaceName.Local(spec.ProjectName)}_default");
 
     private static IEnumerable<NetworkName?> SharedNames(ClusterState state, ComponentSpec spec, string client)
@@ -133,7 +133,7 @@ public static class NetworkNames
         }
     }
 
-    private static IEnumerable<string> ShortNamesOf(ComponentSpec process) =>
+    private static IEnumerable<string> ShortNamesOf(ProcessSpec process) =>
         process.Names.Prepend(NamespaceName.Local(process.Name)).Where(Names.IsName);
 
     private static NetworkName? Create(ClusterState state, string name, string key, ComponentSpec spec) =>

@@ -152,7 +152,7 @@ public sealed class NetworkPlanner
     /// </returns>
     private (string Container, Candidates? AllPorts, List<(string, Candidates)> Declared) DeclarePart(
         ComponentSpec spec,
-        ComponentSpec part
+        PartSpec part
     )
     {
         var key = AddressKeys.Part(spec.Name, part.Name);

@@ -27,7 +27,7 @@ public static class ServicePorts
     /// <summary>
     /// Whether a service's container receives traffic on all ports of its address, instead of only the declared ports.
     /// </summary>
-    public static bool HasAllPorts(ComponentSpec part) =>
+    public static bool HasAllPorts(PartSpec part) =>
         part is { Image: not null, Network: not (PartNetwork.Node or PartNetwork.None) };
 
     /// <summary>Returns the protocols of a port by their names in nftables.</summary>

@@ -44,7 +44,7 @@ internal static class ImageChecks
     {
         return spec with { Parts = [.. spec.Parts.Select(Choose)] };
 
-        ComponentSpec Choose(ComponentSpec part)
+        PartSpec Choose(PartSpec part)
         {
             if (part.Checks is not [{ Name: Name }, ..])
             {
@@ -58,7 +58,7 @@ internal static class ImageChecks
             return isUnchanged || ReleaseSteps.IsStep(spec, part.Name) ? plain : part;
         }
 
-        string FingerprintOf(ComponentSpec part) => RuntimeSpec.Fingerprint(spec with { Parts = [part] }, withFiles: true);
+        string FingerprintOf(PartSpec part) => RuntimeSpec.Fingerprint(spec with { Parts = [part] }, withFiles: true);
     }
 
     /// <summary>Returns null for no check, and for one that an engine could not run either.</summary>

@@ -42,6 +42,7 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         params IReadOnlyList<ComponentSpec> parts
     )
     {
+        List<PartSpec> services = [.. parts.Select(part => new PartSpec(part))];
         var isPart = Part.Length > 0;
         var defaults = SpecFields.Defaults(image is not null, document.Find("schedule") is not null) with
         {
@@ -52,9 +53,9 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             {
                 Signal = SpecRules.IsStopSignal(stopSignal) ? stopSignal : StopPolicy.Default.Signal,
             },
-            Resources = Resources.Sum(parts),
+            Resources = Resources.Sum(services),
             Hooks = HooksOf(parts),
-            Parts = [.. parts.Select(part => part with { Hooks = HooksOf([]) })],
+            Parts = services,
         };
         var spec = SpecFields.Table.Read(WithTemplates(), defaults);
         return WithDefaultPort(

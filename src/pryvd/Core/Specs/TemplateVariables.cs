@@ -16,7 +16,7 @@ public static class TemplateVariables
     public static IReadOnlyList<string> RequiredBy(ComponentSpec spec) =>
         [
             .. spec
-                .Parts.Append(spec)
+                .Parts.Append<ProcessSpec>(spec)
                 .SelectMany(part => part.Files)
                 .Where(file => !file.IsText && file.Template.Contains("var", StringComparison.Ordinal))
                 .SelectMany(file => KeysIn(file.Template))

@@ -143,7 +143,7 @@ internal static class ComponentRequests
             throw Errors.NotFound($"{component.Name} has no part " + $"'{Clip.To(part, Names.MaxName)}'{knownParts}.");
         }
 
-        IReadOnlyList<ComponentSpec> parts =
+        IReadOnlyList<PartSpec> parts =
         [
             .. component.Spec.Parts.Select(other => other.Name == part ? other with { Count = count } : other),
         ];

@@ -82,7 +82,7 @@ internal static partial class DeployLimits
     private static IEnumerable<string> FindSharedSecrets(ClusterState state, ComponentSpec spec)
     {
         var keys = ClusterVariables.KeysOf(spec).ToHashSet();
-        foreach (var file in spec.Parts.Append(spec).SelectMany(part => part.Files).Where(file => !file.IsText))
+        foreach (var file in spec.Parts.Append<ProcessSpec>(spec).SelectMany(part => part.Files).Where(file => !file.IsText))
         {
             keys.UnionWith(
                 SimpleTag().Matches(file.Template).SelectMany(tag => TemplateVariables.Prefixes(tag.Groups["key"].Value))

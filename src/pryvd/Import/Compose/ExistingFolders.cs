@@ -11,7 +11,7 @@ namespace Pryvd.Specs.Compose;
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
 {
     /// <summary>The services in the component's current version.</summary>
-    public IReadOnlyList<ComponentSpec> Parts { get; } = versions is [var current, ..] ? current.Parts : [];
+    public IReadOnlyList<PartSpec> Parts { get; } = versions is [var current, ..] ? current.Parts : [];
 
     /// <summary>Returns the name of the data folder that a service mounts at the given container path, or null.</summary>
     public string? FolderAt(string part, string target) =>
@@ -72,10 +72,10 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     public bool IsEmbedded(Service service, ServiceVolume volume) =>
         Parts.Any(part => part.Name == service.Name && HasFilesBelow(part, volume.Target));
 
-    private static bool HasFilesBelow(ComponentSpec part, string target) =>
+    private static bool HasFilesBelow(PartSpec part, string target) =>
         part.Files.Any(file => ProjectPath.IsBelow(file.Mount, target));
 
-    private ILookup<string, (ComponentSpec Part, string Target)> MountsByName =>
+    private ILookup<string, (PartSpec Part, string Target)> MountsByName =>
         field ??= versions
             .SelectMany(version => version.Parts)
             .SelectMany(part => part.Folders.Select(folder => (Name: folder.Value, Mount: (part, folder.Key))))
@@ -110,7 +110,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     /// <summary>
     /// Whether the data folder mounted at the target path lies inside another data folder that the same container mounts.
     /// </summary>
-    private static bool IsWithin(ComponentSpec part, string target) =>
+    private static bool IsWithin(PartSpec part, string target) =>
         ProjectPath
             .Ancestors(target)
             .Any(above =>

@@ -127,7 +127,7 @@ public sealed class ContainerUpdateTests
 
     private void Deploy(UpdatePolicy? policy = null, int count = 1)
     {
-        var web = new ComponentSpec
+        var web = new PartSpec
         {
             Name = "web",
             Names = ["www"],

@@ -138,7 +138,7 @@ public sealed class PartsProperties
             Parts =
             [
                 .. Versions[with % Versions.Length]
-                    .Select(name => new ComponentSpec
+                    .Select(name => new PartSpec
                     {
                         Name = name,
                         Count = 1,

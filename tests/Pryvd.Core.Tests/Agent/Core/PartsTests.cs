@@ -171,7 +171,7 @@ public sealed class PartsTests
     [Fact]
     public void A_part_that_waits_for_a_failed_part_has_not_failed_and_the_status_names_each_part_once()
     {
-        var once = new ComponentSpec
+        var once = new PartSpec
         {
             Name = "migration",
             Count = 1,
@@ -295,7 +295,7 @@ public sealed class PartsTests
     public void A_part_that_uses_the_network_of_another_part_restarts_with_it()
     {
         var world = new World();
-        ComponentSpec vpn = new()
+        PartSpec vpn = new()
         {
             Name = "vpn",
             Count = 1,
@@ -340,7 +340,7 @@ public sealed class PartsTests
                 Parts =
                 [
                     .. App().Parts.Skip(1),
-                    new ComponentSpec
+                    new PartSpec
                     {
                         Name = "new",
                         Count = 1,
@@ -558,20 +558,20 @@ public sealed class PartsTests
             Command = [],
             Parts =
             [
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "web",
                     Count = 1,
                     Command = [web],
                     After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy, ["setup"] = PartStage.Done },
                 },
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "db",
                     Count = 1,
                     Command = ["/bin/db"],
                 },
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "setup",
                     Count = 1,

@@ -76,14 +76,14 @@ public sealed class ReleaseTests
             Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) { Part = "web" } },
             Parts =
             [
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "web",
                     Count = 1,
                     Command = ["/bin/web"],
                     After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy },
                 },
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "db",
                     Count = 1,

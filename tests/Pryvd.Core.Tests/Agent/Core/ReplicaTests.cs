@@ -99,13 +99,13 @@ public sealed class ReplicaTests
             Hooks = Spec.Hooks.ToDictionary(hook => hook.Key, hook => hook.Value with { Part = "db" }),
             Parts =
             [
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "db",
                     Count = 1,
                     Command = ["/bin/db"],
                 },
-                new ComponentSpec
+                new PartSpec
                 {
                     Name = "web",
                     Count = 1,

@@ -5,7 +5,7 @@ namespace Pryvd.Tests.Agent.Core;
 /// <summary>A routed container without a health check is healthy only after it has opened its port.</summary>
 public sealed class RoutedPortTests
 {
-    private static readonly ComponentSpec Web = new()
+    private static readonly PartSpec Web = new()
     {
         Name = "web",
         Count = 1,

@@ -254,7 +254,7 @@ public sealed class StandInTests
             ],
         };
 
-    private static ComponentSpec Part(string name, params (string Part, PartStage Stage)[] after) =>
+    private static PartSpec Part(string name, params (string Part, PartStage Stage)[] after) =>
         new()
         {
             Name = name,

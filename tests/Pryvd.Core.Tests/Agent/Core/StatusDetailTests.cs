@@ -22,7 +22,7 @@ public sealed class StatusDetailTests
     private static string DetailIn(World world)
     {
         ComponentSpec[] parts = [Make.Spec("db"), Make.Spec("web")];
-        var spec = Make.Spec("core") with { Command = [], Parts = [.. parts.Select(part => part with { Count = 1 })] };
+        var spec = Make.Spec("core") with { Command = [], Parts = [.. parts.Select(part => new PartSpec(part) { Count = 1 })] };
         world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index, spec));
         world.RunFor(10_000);
         return world.State().Recorded.Values.First().Parent!.Detail;

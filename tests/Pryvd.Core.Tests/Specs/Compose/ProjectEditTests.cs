@@ -316,7 +316,7 @@ public sealed class ProjectEditTests
                 var key => project.Names.GetValueOrDefault(key, $"shop_{key}"),
             };
 
-        private static List<Mount> MountsOf(ComponentSpec part)
+        private static List<Mount> MountsOf(PartSpec part)
         {
             var readOnly = part.Container.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
             var machine = part.Container.GetValueOrDefault(ContainerSettings.Machine, []).Select(mount => mount.Split(':'));

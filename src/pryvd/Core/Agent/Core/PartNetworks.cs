@@ -104,7 +104,7 @@ internal static class PartNetworks
     private static string PublisherOf(Assignment assignment) =>
         assignment.IsStandIn ? assignment.Owner.Part : assignment.Instance.Part;
 
-    private static bool IsIsolated(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
+    private static bool IsIsolated(ProcessSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 
     /// <summary>
     /// Returns the name of the container that publishes a port on the node. If the port's container uses another container's

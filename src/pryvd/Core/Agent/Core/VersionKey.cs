@@ -16,7 +16,7 @@ public sealed record VersionKey(string Component, long Version, string Content)
 
     public override string ToString() => $"{Component} version {Version}";
 
-    public static string ContentOf(ComponentSpec spec)
+    public static string ContentOf(ProcessSpec spec)
     {
         var source = "";
         if (spec.Image is { } image)

@@ -177,7 +177,7 @@ public static class Clones
             .Select(version => new InstanceId(version.Component, origin.Ordinal))
             .Distinct();
 
-    private static bool HasHostAccess(ComponentSpec program) =>
+    private static bool HasHostAccess(ProcessSpec program) =>
         program.Container.ContainsKey("privileged")
         || program.Container.ContainsKey("pid")
         || program.Container.GetValueOrDefault("ipc") is [HostNamespace];
@@ -202,7 +202,8 @@ public static class Clones
     /// Adapts a program's spec for a clone. Removes the labels, because proxies derive routes from them. Also removes fixed
     /// addresses and shared networks, because other components must keep finding the original under its addresses and names.
     /// </summary>
-    private static ComponentSpec ProgramOf(ComponentSpec program, bool isIsolated)
+    private static T ProgramOf<T>(T program, bool isIsolated)
+        where T : ProcessSpec
     {
         var settings = new SortedDictionary<string, IReadOnlyList<string>>(
             program.Container.ToDictionary(),

@@ -46,5 +46,5 @@ public static class ClusterVariables
             .Concat(spec.Hooks.Values.SelectMany(hook => hook.Command))
             .Concat(spec.Checks.Where(check => check.Kind == CheckKind.Command).SelectMany(check => check.Command))
             .Concat(spec.Update?.Verify is { Kind: CheckKind.Command } verify ? verify.Command : [])
-            .Concat(spec.Parts.SelectMany(ExpandableStrings));
+            .Concat(spec.Parts.SelectMany(part => ExpandableStrings(new ComponentSpec(part))));
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Pryvd.Model.Projects;
 
@@ -6,18 +7,22 @@ namespace Pryvd.Model.Components;
 /// <summary>
 /// The contents of a component file, with all defaults filled in. Immutable, and compared by its canonical JSON.
 /// </summary>
-public sealed record ComponentSpec
+public sealed record ComponentSpec : ProcessSpec
 {
     public const int MaxCount = 1_000;
     public const int MaxReplicas = 5;
 
-    /// <summary>The component's name. Must satisfy <see cref="Names.IsName"/>.</summary>
-    public required string Name { get; init; }
+    public ComponentSpec() { }
 
-    /// <summary>
-    /// Number of instances, which are numbered from 0. In the spec of a single service within a component, the number of
-    /// processes per instance.
-    /// </summary>
+    [SetsRequiredMembers]
+    internal ComponentSpec(PartSpec part)
+        : base(part)
+    {
+        Count = part.Count;
+        Replicas = part.Replicas;
+    }
+
+    /// <summary>Number of instances, which are numbered from 0.</summary>
     public required int Count { get; init; }
 
     /// <summary>
@@ -31,47 +36,7 @@ public sealed record ComponentSpec
     /// <summary>Number of replicas of each instance, on different nodes: one primary and its followers.</summary>
     public int Replicas { get; init; } = 1;
 
-    public Driver Driver { get; init; } = Driver.Process;
-
-    /// <summary>
-    /// The artifact to download and unpack before any of the component's commands run, or null if the program is installed on the
-    /// machine.
-    /// </summary>
-    public ArtifactRef? Artifact { get; init; }
-
-    /// <summary>The container image, or null if the component is not a container.</summary>
-    public ImageSpec? Image { get; init; }
-
-    /// <summary>
-    /// Executable and arguments. <c>${NAME}</c> expands to a variable of the instance's environment. A relative executable path
-    /// is resolved in the artifact. May be empty for a container, whose image has a command.
-    /// </summary>
-    public required IReadOnlyList<string> Command { get; init; }
-
-    /// <summary>
-    /// Setup commands that run in order in the folder of the unpacked artifact. They run once per component version on each node.
-    /// </summary>
-    public IReadOnlyList<PrepareStep> Prepare { get; init; } = [];
-
-    /// <summary>
-    /// Environment variables, sorted by name. Values may reference variables provided by the cluster as <c>${NAME}</c>.
-    /// </summary>
-    public IReadOnlyDictionary<string, string> Environment { get; init; } =
-        new SortedDictionary<string, string>(StringComparer.Ordinal);
-
-    /// <summary>Files rendered for each instance into the folder <see cref="InstanceVariables.Files"/>.</summary>
-    public IReadOnlyList<FileSpec> Files { get; init; } = [];
-
-    /// <summary>Folders and files that are uploaded with the component and mounted into its container.</summary>
-    public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
-
     public IReadOnlyList<PortSpec> Ports { get; init; } = [];
-
-    public IReadOnlyList<CheckSpec> Checks { get; init; } = [];
-
-    public Resources Resources { get; init; } = Resources.None;
-
-    public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
     /// <summary>A node is eligible only if it satisfies all constraints.</summary>
     public IReadOnlyList<TagConstraint> Constraints { get; init; } = [];
@@ -96,19 +61,6 @@ public sealed record ComponentSpec
     /// </summary>
     public bool Exclusive { get; init; } = true;
 
-    public RestartPolicy Restart { get; init; } = RestartPolicy.Default;
-
-    public StopPolicy Stop { get; init; } = StopPolicy.Default;
-
-    /// <summary>The user to run as, or null for the daemon's user.</summary>
-    public string? User { get; init; }
-
-    /// <summary>Linux capabilities granted to a non-root user, named as in <see cref="Components.Capabilities"/>.</summary>
-    public IReadOnlyList<string> Capabilities { get; init; } = [];
-
-    /// <summary>The Unix user to run as, or USER:GROUP for a container that specifies a group.</summary>
-    public string? UserAndGroup => Image?.Group is { } group ? $"{User}:{group}" : User;
-
     /// <summary>From 0 to 100. Components with a higher priority are placed and failed over first.</summary>
     public int Priority { get; init; } = 50;
 
@@ -124,16 +76,6 @@ public sealed record ComponentSpec
     /// <summary>The update policy in the file, or the default policy.</summary>
     public UpdatePolicy EffectiveUpdatePolicy => Update ?? UpdatePolicy.Default;
 
-    public UpdateOrder UpdateOrder { get; init; }
-
-    /// <summary>
-    /// Whether an update first starts a temporary process of the new version, which serves requests while the old process is
-    /// replaced (<see cref="StandIns"/>).
-    /// </summary>
-    public bool StartsFirst => UpdateOrder == UpdateOrder.StartFirst;
-
-    public LogPolicy Logs { get; init; } = LogPolicy.Default;
-
     /// <summary>Hooks by name (<see cref="HookNames"/>), sorted by name.</summary>
     public IReadOnlyDictionary<string, HookSpec> Hooks { get; init; } =
         new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
@@ -142,39 +84,7 @@ public sealed record ComponentSpec
     /// The services that make up an instance, if there are several. Each has its own spec and is reachable by name from the
     /// others. They share one node and one data folder, and are moved, backed up and updated together.
     /// </summary>
-    public IReadOnlyList<ComponentSpec> Parts { get; init; } = [];
-
-    /// <summary>The services that this service waits for before it starts, each with the stage that it must reach.</summary>
-    public IReadOnlyDictionary<string, PartStage> After { get; init; } =
-        new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
-
-    /// <summary>
-    /// The network of this service's container: a <see cref="PartNetwork"/> constant, or the name of another service whose
-    /// network it shares. Empty for the instance's own network.
-    /// </summary>
-    public string Network { get; init; } = "";
-
-    /// <summary>
-    /// The IP address of a service's container in the instance's network, such as 172.20.0.5/24. If empty, the node assigns one.
-    /// </summary>
-    public string Address { get; init; } = "";
-
-    /// <summary>Extra host names by which the instance's other services can reach this container.</summary>
-    public IReadOnlyList<string> Names { get; init; } = [];
-
-    /// <summary>
-    /// Names of networks that are shared between components. Containers can resolve the service (part) names of other components
-    /// that list the same network.
-    /// </summary>
-    public IReadOnlyList<string> Networks { get; init; } = [];
-
-    /// <summary>Other namespaces whose containers may connect to this process. A name may end with <c>*</c>.</summary>
-    public IReadOnlyList<string> AllowFrom { get; init; } = [];
-
-    /// <summary>
-    /// The number of nodes on which this program of a component runs, including the node that runs the instance itself.
-    /// </summary>
-    public int Nodes { get; init; } = 1;
+    public IReadOnlyList<PartSpec> Parts { get; init; } = [];
 
     /// <summary>
     /// If this component was generated to run one program of another component on additional nodes, the name of that other
@@ -182,33 +92,19 @@ public sealed record ComponentSpec
     /// </summary>
     public string Owner { get; init; } = "";
 
-    /// <summary>Additional container engine options, named as in <see cref="ContainerSettings"/>.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>> Container { get; init; } =
-        new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
-
     /// <summary>Additional systemd unit options, named as in <see cref="SystemdSettings"/>.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Unit { get; init; } =
         new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
 
-    /// <summary>For a run-once program: if true, it runs again after every boot of its machine.</summary>
-    public bool EachBoot { get; init; }
-
-    /// <summary>
-    /// Maps each data path in a service's container to a subfolder of the instance's data folder. A service without a container
-    /// has one entry with an empty key. Services that name the same subfolder share it.
-    /// </summary>
-    public IReadOnlyDictionary<string, string> Folders { get; init; } =
-        new SortedDictionary<string, string>(StringComparer.Ordinal);
-
     /// <summary>One spec per service of the component, or just this spec if the component is a single program.</summary>
-    public IReadOnlyList<ComponentSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
+    public IReadOnlyList<ProcessSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
 
     /// <summary>
     /// All processes of the component's programs (parts), with their names. The first process of a program gets its name, ports,
     /// hooks and aliases. Further processes are named like <c>worker-2</c>. They are listed last, so that adding one does not
     /// change the addresses of the others.
     /// </summary>
-    public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses =>
+    public IEnumerable<(string Name, PartSpec Part)> PartProcesses =>
         Parts
             .Select(part => (part.Name, part))
             .Concat(
@@ -253,14 +149,6 @@ public sealed record ComponentSpec
     /// The parts that have instances of their own, each with its ports and routes (<see cref="SeparateParts"/>).
     /// </summary>
     public IReadOnlyList<ComponentSpec> Separate { get; init; } = [];
-
-    public WithoutFollower WithoutFollower { get; init; }
-
-    /// <summary>Whether this part may start with empty volumes on another node.</summary>
-    public bool IsCache { get; init; }
-
-    /// <summary>The major version of a PostgreSQL image whose name does not tell it, or 0.</summary>
-    public int PostgresMajor { get; init; }
 
     /// <summary>The name of the project that this component belongs to. An applied component has the name of its project.</summary>
     public string ProjectName => Owner.Length > 0 ? Owner : Name;

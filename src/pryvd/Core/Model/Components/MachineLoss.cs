@@ -33,10 +33,10 @@ public static class MachineLoss
         }
     }
 
-    private static bool IsDatabase(ComponentSpec part) =>
+    private static bool IsDatabase(PartSpec part) =>
         PostgresImage.MajorOf(part) > 0 && PostgresImage.DataMountsOf(part).Any();
 
-    private static string CostOf(Settings settings, ComponentSpec spec, ComponentSpec part)
+    private static string CostOf(Settings settings, ComponentSpec spec, PartSpec part)
     {
         var detection = $"after {settings.DeadTimeoutMs / 1_000} s";
         if (part.IsReplicated)

@@ -29,8 +29,8 @@ public static class PartAssignments
     /// Returns the effective spec of one service (part) of a component: the part's own spec, combined with the instance-wide
     /// settings.
     /// </summary>
-    public static ComponentSpec SpecOf(ComponentSpec parent, ComponentSpec part) =>
-        part with
+    public static ComponentSpec SpecOf(ComponentSpec parent, PartSpec part) =>
+        new(part)
         {
             Name = parent.Name,
             Count = parent.Count,
@@ -49,7 +49,7 @@ public static class PartAssignments
     private static IReadOnlyList<Assignment> Create(Assignment assignment) =>
         [.. assignment.Spec.PartProcesses.Select(process => Create(assignment, process.Name, process.Part))];
 
-    private static Assignment Create(Assignment parent, string name, ComponentSpec part)
+    private static Assignment Create(Assignment parent, string name, PartSpec part)
     {
         var spec = SpecOf(parent.Spec, part with { Name = name });
         if (parent.Spec.Update?.Verify is { Kind: CheckKind.Command } && name == MainPartOf(parent.Spec))

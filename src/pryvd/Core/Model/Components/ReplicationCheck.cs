@@ -44,7 +44,7 @@ public static class ReplicationCheck
         }
     }
 
-    private static bool UsesRole(ComponentSpec process)
+    private static bool UsesRole(ProcessSpec process)
     {
         var texts = process
             .Command.Concat(process.Container.GetValueOrDefault(ContainerSettings.Entrypoint, []))

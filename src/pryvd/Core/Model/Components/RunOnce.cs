@@ -15,9 +15,9 @@ public static class RunOnce
     /// Returns true if the spec describes a run-once component. If the component has several services (parts), all of them must
     /// be run-once.
     /// </summary>
-    public static bool AppliesTo(ComponentSpec spec) =>
-        spec.Parts.Count > 0
-            ? spec.Parts.All(AppliesTo)
+    public static bool AppliesTo(ProcessSpec spec) =>
+        spec is ComponentSpec { Parts.Count: > 0 } component
+            ? component.Parts.All(AppliesTo)
             : spec.Checks.Any(check => check is { Kind: CheckKind.Process, Path: Once });
 
     /// <summary>Returns true if a run-once instance has finished, and no new version or restart was requested since.</summary>

@@ -18,8 +18,7 @@ public static class RuntimeSpec
         SpecJson.Write(
             RuntimeFieldsOf(spec, withFiles) with
             {
-                // Include each service's health checks, because they decide when dependent services start.
-                Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
+                Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles))],
                 // The exact number of followers does not affect how the primary is started.
                 Replicas = Math.Min(spec.Replicas, 2),
                 // Treat 'home: move' like 'home: wait'. Both leave the data folder where it is, so switching between them needs
@@ -27,6 +26,10 @@ public static class RuntimeSpec
                 Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
             }
         );
+
+    /// <summary>Includes the health checks, because they decide when dependent services start.</summary>
+    private static PartSpec RuntimeFieldsOf(PartSpec part, bool withFiles) =>
+        new(RuntimeFieldsOf(new ComponentSpec(part), withFiles)) { Checks = part.Checks };
 
     private static ComponentSpec RuntimeFieldsOf(ComponentSpec spec, bool withFiles) =>
         SpecFields.WithoutHotReloadable(spec) with
@@ -64,7 +67,7 @@ public static class RuntimeSpec
     /// Returns a hash of the settings with which one service is started. For a container, this includes the names and addresses
     /// of the instance's other services, because they are passed to the container.
     /// </summary>
-    private static string Fingerprint(ComponentSpec spec, ComponentSpec part, bool withFiles) =>
+    private static string Fingerprint(ComponentSpec spec, PartSpec part, bool withFiles) =>
         Fingerprint(spec with { Parts = [part] }, withFiles)
         + (
             part.Image is null

@@ -19,5 +19,5 @@ internal static class ServiceNames
     public static bool IsBalanced(string address) =>
         Ipv4.Parse(address)?.SharesPrefix(new Ipv4(BalancedRange), BalancedPrefixBits) == true;
 
-    public static IEnumerable<string> All(ComponentSpec part) => part.Names.Prepend(part.Name).Distinct(StringComparer.Ordinal);
+    public static IEnumerable<string> All(ProcessSpec part) => part.Names.Prepend(part.Name).Distinct(StringComparer.Ordinal);
 }

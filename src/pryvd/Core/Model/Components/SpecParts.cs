@@ -210,7 +210,7 @@ public sealed record Resources(int CpuMillis, int MemoryMb)
     public static readonly Resources None = new(0, 0);
 
     /// <summary>Returns the total resources of all processes of an instance.</summary>
-    public static Resources Sum(IEnumerable<ComponentSpec> parts) =>
+    public static Resources Sum(IEnumerable<PartSpec> parts) =>
         parts.Aggregate(None, (sum, part) =>
             new Resources(
                 sum.CpuMillis + (part.Count * part.Resources.CpuMillis),

@@ -102,7 +102,7 @@ public static partial class SpecRules
         ];
 
     /// <summary>Validates the references from one service (part) of a component to its other parts.</summary>
-    private static IEnumerable<SpecError> PartReferences(ComponentSpec spec, ComponentSpec part)
+    private static IEnumerable<SpecError> PartReferences(ComponentSpec spec, PartSpec part)
     {
         if (part.Name == HookNames.Release && spec.Hooks.ContainsKey(HookNames.Release))
         {
@@ -229,7 +229,7 @@ public static partial class SpecRules
         }
     }
 
-    private static string? ValidatePartAddress(ComponentSpec part, List<ComponentSpec> addressedParts)
+    private static string? ValidatePartAddress(PartSpec part, List<PartSpec> addressedParts)
     {
         if (part.Image is null || part.Network.Length > 0)
         {

@@ -13,7 +13,7 @@ public static partial class SpecRules
         where reason is not null
         select new SpecError($"parts.{part.Name}.replicas", $"{part.Name} cannot have replicas: {reason}");
 
-    internal static string? WhyNotSeparate(ComponentSpec spec, ComponentSpec part)
+    internal static string? WhyNotSeparate(ComponentSpec spec, PartSpec part)
     {
         if (IsOutOfRange(part.Replicas, 1, ComponentSpec.MaxReplicas))
         {
@@ -62,7 +62,7 @@ public static partial class SpecRules
         return sharing is null ? null : $"it shares a volume with {sharing.Name}, which may run on another node";
     }
 
-    private static string? FindUnsupportedHook(ComponentSpec spec, ComponentSpec part)
+    private static string? FindUnsupportedHook(ComponentSpec spec, PartSpec part)
     {
         if (spec.Hooks.FirstOrDefault(hook => hook.Value.Part == part.Name && hook.Key != HookNames.Delete).Key is { } name)
         {

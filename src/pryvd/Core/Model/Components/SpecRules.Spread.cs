@@ -16,7 +16,7 @@ public static partial class SpecRules
         }
     }
 
-    private static string? WhyOnOneNode(ComponentSpec spec, ComponentSpec part)
+    private static string? WhyOnOneNode(ComponentSpec spec, PartSpec part)
     {
         if (part.Nodes is < 1 or > ComponentSpec.MaxCount)
         {
@@ -55,7 +55,7 @@ public static partial class SpecRules
             : null;
     }
 
-    private static string WhyDataStays(ComponentSpec spec, ComponentSpec part, string folder)
+    private static string WhyDataStays(ComponentSpec spec, PartSpec part, string folder)
     {
         var top = folder.Split('/')[0];
         var sharing = spec
@@ -67,7 +67,7 @@ public static partial class SpecRules
             + "on a file server";
     }
 
-    private static string? WhyNoCopies(ComponentSpec spec, ComponentSpec part, bool hasVars)
+    private static string? WhyNoCopies(ComponentSpec spec, PartSpec part, bool hasVars)
     {
         var derived = SpreadParts.Derive(spec, part);
         if (derived.Routes.FirstOrDefault(route => HostPattern.IsForOneInstance(route.Host)) is { } route)

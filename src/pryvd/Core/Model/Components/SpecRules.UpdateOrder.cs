@@ -5,7 +5,7 @@ public static partial class SpecRules
 {
     /// <summary>Returns why the process cannot use the start-first update order, or null if it can.</summary>
     /// <param name="process">The spec of one service, or of the whole component if it has only one program.</param>
-    public static string? FindStartFirstObstacle(ComponentSpec spec, ComponentSpec process)
+    public static string? FindStartFirstObstacle(ComponentSpec spec, ProcessSpec process)
     {
         var standIn = StandIns.NameOf(spec.Parts.Count > 0 ? process.Name : "");
         var sharesNetwork =

@@ -96,7 +96,7 @@ public static class StandIns
         assignment.SparePorts.TryGetValue(port + SpareSuffix, out var number) ? number : null;
 
     /// <summary>Whether the process has writable persistent storage.</summary>
-    public static bool WritesData(ComponentSpec process)
+    public static bool WritesData(ProcessSpec process)
     {
         var readOnly = process.Container.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
         var hasFolder =

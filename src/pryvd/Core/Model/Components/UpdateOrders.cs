@@ -13,14 +13,13 @@ public static class UpdateOrders
     /// <param name="current">The spec stored in the cluster, or null for a new project.</param>
     public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current)
     {
-        return spec.Parts.Count == 0 ? WithOrder(spec) : spec with { Parts = [.. spec.Parts.Select(WithOrder)] };
+        return spec with { Parts = [.. spec.Parts.Select(WithOrder)] };
 
-        ComponentSpec WithOrder(ComponentSpec process)
+        PartSpec WithOrder(PartSpec process)
         {
             var before = current?.ProcessSpecs.FirstOrDefault(other => other.Name == process.Name);
             var startsFirst =
                 process is { UpdateOrder: UpdateOrder.Default, Image: not null, Network: "" }
-                && spec.Parts.Count > 0
                 && before is not { UpdateOrder: UpdateOrder.Default }
                 && HostsOf(spec, process).Any()
                 && !StandIns.WritesData(process)
@@ -53,7 +52,7 @@ public static class UpdateOrders
             .Select(gap => $"{HostsOf(spec, gap.Process).First()} is unavailable while {gap.Process.Name} restarts. {gap.Cause}");
     }
 
-    private static string? FindCause(ComponentSpec old, ComponentSpec spec, ComponentSpec process, List<ComponentSpec> changed)
+    private static string? FindCause(ComponentSpec old, ComponentSpec spec, ProcessSpec process, List<ProcessSpec> changed)
     {
         if (spec.EffectiveUpdatePolicy.RollsBackData)
         {
@@ -85,7 +84,7 @@ public static class UpdateOrders
             : $"The new version cannot start before the old one stops, because {needed.Name} must be replaced first.";
     }
 
-    internal static IEnumerable<string> HostsOf(ComponentSpec spec, ComponentSpec process) =>
+    internal static IEnumerable<string> HostsOf(ComponentSpec spec, ProcessSpec process) =>
         spec
             .Routes.Where(route =>
                 spec.Parts.Count == 0 || spec.Ports.Any(port => port.Name == route.Port && port.Part == process.Name)

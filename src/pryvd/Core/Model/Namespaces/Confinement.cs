@@ -91,7 +91,7 @@ internal static class Confinement
         );
         errors.AddRange(
             from part in spec.Parts
-            from error in CheckKeys(part).Concat(CheckProcess(part))
+            from error in CheckKeys(new ComponentSpec(part)).Concat(CheckProcess(part))
             select error with
             {
                 Path = $"parts.{part.Name}.{error.Path}",
@@ -121,7 +121,7 @@ internal static class Confinement
         where field.StoredName.Length > 0 && !IsAccepted(field.StoredName) && !field.IsSame(spec, field.Reset(spec))
         select new SpecError(field.StoredName, "this key affects the node; remove it");
 
-    private static IEnumerable<SpecError> CheckProcess(ComponentSpec process)
+    private static IEnumerable<SpecError> CheckProcess(ProcessSpec process)
     {
         if (process is not { Driver: Driver.Container, Image: not null })
         {

@@ -9,7 +9,7 @@ internal static class NamespaceMemory
     /// <summary>The limit of a container whose file sets none, in a namespace with a memory limit.</summary>
     public const int DefaultMb = 256;
 
-    public static int MbOf(ComponentSpec process) =>
+    public static int MbOf(ProcessSpec process) =>
         Math.Max(process.Resources.MemoryMb, process.Limits.MemoryMb > 0 ? process.Limits.MemoryMb : DefaultMb);
 
     public static long MbOf(ClusterState state, ComponentSpec spec)

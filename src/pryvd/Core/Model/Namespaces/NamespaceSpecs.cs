@@ -17,6 +17,7 @@ internal static class NamespaceSpecs
         spec = AdaptProcess(space, spec) with
         {
             Name = NamespaceName.Qualify(space.Name, spec.Name),
+            Priority = space.IsUnconfined ? spec.Priority : Math.Min(spec.Priority, MaxPriority),
             Parts = [.. spec.Parts.Select(part => AdaptProcess(space, part))],
         };
         return space.Domain.Length == 0 ? spec : WithDomain(space.Domain, spec);
@@ -54,7 +55,8 @@ internal static class NamespaceSpecs
         };
     }
 
-    private static ComponentSpec AdaptProcess(NamespaceSetting space, ComponentSpec process)
+    private static T AdaptProcess<T>(NamespaceSetting space, T process)
+        where T : ProcessSpec
     {
         if (space.MemoryMb > 0 && process is { Driver: not Driver.Process, Limits.MemoryMb: 0 })
         {
@@ -77,7 +79,7 @@ internal static class NamespaceSpecs
             process.Folders.ToDictionary(folder => folder.Key, folder => FolderOf(process.Name, folder.Key, folder.Value)),
             StringComparer.Ordinal
         );
-        return process with { Container = settings, Folders = folders, Priority = Math.Min(process.Priority, MaxPriority) };
+        return process with { Container = settings, Folders = folders };
     }
 
     /// <summary>The folder of an anonymous volume could lie inside another volume, so it gets a name at the top of the home.</summary>

@@ -58,7 +58,7 @@ public static class AddressKeys
     }
 
     /// <summary>Whether one of a component's services runs in a container that has its own IP address.</summary>
-    public static bool HasOwnNetwork(ComponentSpec part) => part is { Image: not null, Network.Length: 0 };
+    public static bool HasOwnNetwork(PartSpec part) => part is { Image: not null, Network.Length: 0 };
 
     /// <summary>Returns the address allocated for a key, or null if there is none or the private network is disabled.</summary>
     public static Ipv4? AddressOf(this ClusterState state, string key) =>

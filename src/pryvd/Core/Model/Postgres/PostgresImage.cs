@@ -13,13 +13,14 @@ public static partial class PostgresImage
     private const string DataRoot = "/var/lib/postgresql";
 
     /// <summary>Returns the major version, or 0 if the program is not known to be PostgreSQL.</summary>
-    public static int MajorOf(ComponentSpec process) =>
+    public static int MajorOf(ProcessSpec process) =>
         process.PostgresMajor > 0
             ? process.PostgresMajor
             : Number(VersionInName().Match(process.Image?.Name ?? "").Groups[1].Value);
 
     /// <summary>Records the major version if the image's name does not tell it, as with <c>postgres:latest</c>.</summary>
-    public static ComponentSpec WithMajor(ComponentSpec process, ImageConfig config) =>
+    public static T WithMajor<T>(T process, ImageConfig config)
+        where T : ProcessSpec =>
         Number(VariableOf(config, "PG_MAJOR")) is > 0 and var major && major != MajorOf(process)
             ? process with
             {
@@ -28,19 +29,19 @@ public static partial class PostgresImage
             : process;
 
     /// <summary>Returns the named folders, by container path, that may contain the data directory.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> DataMountsOf(ComponentSpec part) =>
+    public static IEnumerable<KeyValuePair<string, string>> DataMountsOf(ProcessSpec part) =>
         part.Folders.Where(mount =>
             part.Environment.TryGetValue(DataVariable, out var data)
                 ? IsWithin(data, mount.Key)
                 : DefaultMount().IsMatch(mount.Key)
         );
 
-    public static bool HaveSameDataDirectory(ComponentSpec one, ComponentSpec other) =>
+    public static bool HaveSameDataDirectory(PartSpec one, PartSpec other) =>
         DataMountsOf(one).ToHashSet().SetEquals(DataMountsOf(other))
         && one.Environment.GetValueOrDefault(DataVariable) == other.Environment.GetValueOrDefault(DataVariable);
 
     /// <summary>Whether another major version would be started on the same volume.</summary>
-    public static bool IsMajorChange(ComponentSpec before, ComponentSpec now)
+    public static bool IsMajorChange(ProcessSpec before, ProcessSpec now)
     {
         var (from, to) = (MajorOf(before), MajorOf(now));
         if (from == 0 || to == 0 || from == to || now.Image!.Name.Contains("pgautoupgrade", StringComparison.Ordinal))
@@ -56,7 +57,7 @@ public static partial class PostgresImage
 
     /// <summary>Returns why the image cannot run as a replica, or null.</summary>
     /// <param name="config">Null if the file names content that the cluster already has.</param>
-    public static string? FindObstacle(ComponentSpec part, ImageConfig? config)
+    public static string? FindObstacle(PartSpec part, ImageConfig? config)
     {
         var hasEntryPoint =
             config is null || (config.Entrypoint is [var script] && script.Split('/')[^1] == "docker-entrypoint.sh");

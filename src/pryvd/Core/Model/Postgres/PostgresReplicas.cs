@@ -27,7 +27,7 @@ public static class PostgresReplicas
     /// <summary>The environment variable with which the commits of a hook do not wait for a follower.</summary>
     public static (string Name, string Value) LocalCommits => ("PGOPTIONS", "-c synchronous_commit=local");
 
-    public static string? FindObstacle(ComponentSpec part)
+    public static string? FindObstacle(PartSpec part)
     {
         if (part.Image is null || !PostgresImage.DataMountsOf(part).Any())
         {
@@ -89,11 +89,11 @@ public static class PostgresReplicas
 
     /// <summary>Returns the database as a part of a clone, which has no followers.</summary>
     /// <param name="sharesHome">Whether the data folder also holds another database, so that each needs its own subfolders.</param>
-    public static ComponentSpec ForClone(ComponentSpec part, bool sharesHome) =>
+    public static PartSpec ForClone(PartSpec part, bool sharesHome) =>
         Wrap(part, password: "unused", folderSuffix: sharesHome ? $"-{part.Name}" : "");
 
     /// <summary>Returns the part with replica.sh in front of the image's entry point.</summary>
-    private static ComponentSpec Wrap(ComponentSpec part, string password, string folderSuffix = "")
+    private static PartSpec Wrap(PartSpec part, string password, string folderSuffix = "")
     {
         var environment = Sorted(part.Environment);
         environment["REPLICA_PASSWORD"] = password;

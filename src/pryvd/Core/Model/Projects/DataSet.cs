@@ -22,7 +22,7 @@ public sealed record DataSet(IReadOnlyList<InstanceId> Instances)
     /// </summary>
     public static bool HasFiles(ComponentSpec member) => member.KeepsData && member.ProcessSpecs.Any(WritesFiles);
 
-    public static bool WritesFiles(ComponentSpec service) =>
+    public static bool WritesFiles(ProcessSpec service) =>
         !service.IsCache && (service.Image is null || StandIns.WritesData(service));
 
     private static DataSet Create(IEnumerable<InstanceId> replicas) =>

@@ -17,7 +17,7 @@ public static class SeparateParts
             part.IsReplicated || FindStored(running, spec.Name, MemberNames.Create(spec.Name, part.Name)) is not null
         );
 
-    internal static ComponentSpec Split(ComponentSpec spec, Func<ComponentSpec, bool> isSeparate)
+    internal static ComponentSpec Split(ComponentSpec spec, Func<PartSpec, bool> isSeparate)
     {
         var whole = spec.WithAllParts();
         var separate = whole.Parts.Where(isSeparate).Select(part => Select(whole, [part])).ToList();
@@ -48,7 +48,7 @@ public static class SeparateParts
             };
 
     /// <summary>Returns the services of a stored spec that run in database members.</summary>
-    public static IEnumerable<ComponentSpec> DatabaseParts(this ComponentSpec spec) =>
+    public static IEnumerable<PartSpec> DatabaseParts(this ComponentSpec spec) =>
         spec.Separate.Select(item => item.Parts[0]);
 
     public static bool HasDatabase(this ComponentSpec spec, string part) => spec.Separate.Any(item => item.Name == part);
@@ -142,7 +142,7 @@ public static class SeparateParts
         return spec is { Kind: MemberKind.Database } && spec.Owner == owner ? spec : null;
     }
 
-    private static ComponentSpec Select(ComponentSpec whole, List<ComponentSpec> parts)
+    private static ComponentSpec Select(ComponentSpec whole, List<PartSpec> parts)
     {
         var ports = whole.Ports.Where(port => parts.Exists(part => part.Name == port.Part)).ToList();
         return new ComponentSpec

@@ -6,7 +6,7 @@ using Pryvd.Model.Postgres;
 namespace Pryvd.Model.Projects;
 
 /// <summary>
-/// Runs one service of a component on several nodes (<see cref="ComponentSpec.Nodes"/>). The component's single instance still
+/// Runs one service of a component on several nodes (<see cref="ProcessSpec.Nodes"/>). The component's single instance still
 /// runs all services and stores all data. The extra copies of the service belong to a generated component without data, such as
 /// <c>shop.web</c>. Changing the number of nodes therefore moves no data and restarts nothing.
 /// </summary>
@@ -27,7 +27,7 @@ public static class SpreadParts
             .Select(part => Derive(owner, part))
             .Concat(owner.Separate.Select(item => PostgresReplicas.Derive(owner, item) with { Owner = owner.Name }));
 
-    public static ComponentSpec Derive(ComponentSpec owner, ComponentSpec part)
+    public static ComponentSpec Derive(ComponentSpec owner, PartSpec part)
     {
         var ports = owner.Ports.Where(port => port.Part == part.Name).Select(WithoutNodeNumber).ToList();
         var copy = part with { Nodes = 1, Address = "", After = new SortedDictionary<string, PartStage>(StringComparer.Ordinal) };

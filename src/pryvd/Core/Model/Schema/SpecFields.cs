@@ -508,7 +508,7 @@ internal static class SpecFields
             )
             .AddStored(
                 Parts,
-                new ListCodec<ComponentSpec>(table, ""),
+                new PartListCodec(table),
                 s => s.Parts,
                 (s, parts) => s with { Parts = parts },
                 since: 3

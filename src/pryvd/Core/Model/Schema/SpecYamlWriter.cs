@@ -18,10 +18,10 @@ internal static class SpecYamlWriter
     /// Converts one service of a component to YAML. Its ports and hooks are taken from the parent component's spec, which stores
     /// them.
     /// </summary>
-    public static YamlMap PartToYaml(ComponentSpec parent, ComponentSpec part) =>
+    public static YamlMap PartToYaml(ComponentSpec parent, PartSpec part) =>
         ToYaml(
             KeyScope.Part,
-            part with
+            new ComponentSpec(part)
             {
                 Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
             },

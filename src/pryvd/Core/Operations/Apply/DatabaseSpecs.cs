@@ -45,16 +45,16 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     }
 
     /// <summary>The command line validates a file with placeholders before it builds or pulls the images.</summary>
-    private static bool IsResolved(ComponentSpec part) =>
+    private static bool IsResolved(PartSpec part) =>
         part.Image is not null && part.Artifact!.Sha256.Any(digit => digit != '0');
 
-    private ImageConfig? ConfigOf(ComponentSpec process) =>
+    private ImageConfig? ConfigOf(ProcessSpec process) =>
         files
             .SelectMany(file => file.Artifacts.Values)
             .FirstOrDefault(content => content.Config is not null && content.ImageId == process.Image?.Id)
             ?.Config;
 
-    private bool KeepsData(ComponentSpec part) =>
+    private bool KeepsData(PartSpec part) =>
         part.Image is not { Data.Count: 0 } || StandIns.WritesData(part) || ConfigOf(part) is not { Volumes.Count: 0 };
 
     /// <summary>
@@ -76,7 +76,8 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
         static string VolumeOf(string folder) => folder.Split('/')[0];
     }
 
-    private ComponentSpec WithMajor(ComponentSpec process, IReadOnlyList<ComponentSpec> before) =>
+    private T WithMajor<T>(T process, IReadOnlyList<ProcessSpec> before)
+        where T : ProcessSpec =>
         ConfigOf(process) is { } config
             ? PostgresImage.WithMajor(process, config)
             : process with

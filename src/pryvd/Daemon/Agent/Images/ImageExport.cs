@@ -106,12 +106,12 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             .FirstOrDefault()
         ?? "";
 
-    private IEnumerable<ComponentSpec> ProcessSpecs => Components.SelectMany(component => component.ProcessSpecs);
+    private IEnumerable<ProcessSpec> ProcessSpecs => Components.SelectMany(component => component.ProcessSpecs);
 
     private IEnumerable<ComponentSpec> Components =>
         host.Session?.Store.Read().State.Running.Components.Values.Select(component => component.Spec) ?? [];
 
-    private IEnumerable<(string Namespace, ComponentSpec Process)> UsesOf(string id) =>
+    private IEnumerable<(string Namespace, ProcessSpec Process)> UsesOf(string id) =>
         from spec in host.RequireStore().Read().State.Running.Versions.All.Select(version => version.Spec).Concat(Components)
         from process in spec.WithAllParts().ProcessSpecs
         where process.Image?.Id == id

@@ -105,9 +105,9 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
     private static string TableOf(NetworkTools tools) =>
         $"pryvd_ports_{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tools.Folder)), 0, sizeof(uint))}";
 
-    private static bool NeedsForwarding(ServiceProcess process) =>
+    internal static bool NeedsForwarding(ServiceProcess process) =>
         process.IsAlternate
-        || InstanceForwarding.HasSeveralContainers(process.Assignment.Spec)
+        || process.Assignment.Parent?.Spec.Parts.Any(InstanceForwarding.HasSeveralContainers) == true
         || process.Assignment.Spec.Ports.Any(port => port.Protocol != PortProtocol.Tcp);
 
     /// <summary>Podman lets packets from the loopback address onto its bridges. Docker runs a proxy process instead.</summary>

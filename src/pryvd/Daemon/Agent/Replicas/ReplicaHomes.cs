@@ -72,7 +72,7 @@ internal sealed class ReplicaHomes(AgentContext context)
     }
 
     /// <summary>Gives pryvd's own folders in the fetched copy of a database the names under which a clone mounts them.</summary>
-    public static void RenameForClone(string copy, ComponentSpec database)
+    public static void RenameForClone(string copy, PartSpec database)
     {
         foreach (var folder in ReplicaFolders.All)
         {

@@ -95,7 +95,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         || FindDatabase(assignment, origin) is not null;
 
     /// <summary>Returns the part that gets the data of a database member, or null if the origin is no such member.</summary>
-    private static ComponentSpec? FindDatabase(Assignment assignment, InstanceId origin) =>
+    private static PartSpec? FindDatabase(Assignment assignment, InstanceId origin) =>
         assignment.Spec.Parts.FirstOrDefault(part =>
             ReplicaFolders.All.All(folder => part.Folders.ContainsKey(ReplicaFolders.MountOf(folder)))
             && origin.Component == MemberNames.Create(MemberNames.ProjectOf(origin.Component), part.Name)

@@ -73,7 +73,7 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
         all.Where(other => other.HomePath.StartsWith(HomePath + "/", StringComparison.Ordinal))
             .Select(other => other.HomePath[HomePath.Length..]);
 
-    private static ComponentSpec? PartOf(ComponentSpec spec, ProjectMount mount) =>
+    private static ProcessSpec? PartOf(ComponentSpec spec, ProjectMount mount) =>
         spec.ProcessSpecs.FirstOrDefault(part => spec.Parts.Count == 0 || part.Name == mount.Service);
 
     /// <summary>

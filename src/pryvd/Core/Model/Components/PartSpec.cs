@@ -1,0 +1,29 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// One service of a component. Its ports, routes, hooks and placement belong to the component; <see cref="PartAssignments.SpecOf"/>
+/// combines both.
+/// </summary>
+public sealed record PartSpec : ProcessSpec
+{
+    public PartSpec() { }
+
+    /// <summary>Keeps only the settings that a part can have.</summary>
+    [SetsRequiredMembers]
+    public PartSpec(ComponentSpec spec)
+        : base(spec)
+    {
+        Count = spec.Count;
+        Replicas = spec.Replicas;
+    }
+
+    /// <summary>Number of processes in each instance.</summary>
+    public int Count { get; init; } = 1;
+
+    /// <summary>Number of nodes that have the data of this database.</summary>
+    public int Replicas { get; init; } = 1;
+
+    public bool IsReplicated => Replicas > 1;
+}
