@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Pryvd.Backup.Snapshots;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
+using Pryvd.Snapshots;
 using Pryvd.Tests.Agent.Drivers;
 using Pryvd.Tests.House;
 using Pryvd.Tests.Identity;
@@ -42,6 +43,56 @@ public sealed class TreeCopyTests : IDisposable
             }
         );
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} copies differ from their source:\n{string.Join('\n', failed)}");
+    }
+
+    [Fact]
+    public void A_cold_file_is_linked_until_it_is_written_and_the_copy_never_writes_through_the_link()
+    {
+        var (source, copy) = (_folder.In("source"), _folder.In("copy"));
+        Directory.CreateDirectory(source);
+        Directory.CreateDirectory(copy);
+        File.WriteAllText($"{source}/cold", "old");
+        using (var folder = DiskFolder.Open(source))
+        {
+            Assert.True(folder.TryLink("cold", folder, "second"));
+        }
+
+        File.SetLastWriteTimeUtc($"{source}/cold", DateTime.UtcNow.AddDays(-30));
+        var tree = new TreeCopy(source, copy, DateTimeOffset.UtcNow, readAt: null);
+        tree.Update(isFrozen: false, CancellationToken.None);
+        tree.Update(isFrozen: true, CancellationToken.None);
+        Assert.Equal((InodeOf(source, "cold"), false), (InodeOf(copy, "second"), tree.HasModifiedLink()));
+
+        File.WriteAllText($"{source}/cold", "new");
+        Assert.True(tree.HasModifiedLink());
+        tree.Update(isFrozen: true, CancellationToken.None);
+        File.WriteAllText($"{source}/cold", "later");
+
+        Assert.Equal(("new", InodeOf(copy, "cold"), false), (File.ReadAllText($"{copy}/cold"), InodeOf(copy, "second"), tree.HasModifiedLink()));
+    }
+
+    [Fact]
+    public void A_copied_file_never_has_its_inode_of_the_previous_backup()
+    {
+        var (source, copy) = (_folder.In("source"), _folder.In("copy"));
+        Directory.CreateDirectory(source);
+        File.WriteAllText($"{source}/warm", "data");
+        IReadOnlySet<ulong> saved = new HashSet<ulong>();
+        for (var backup = 0; backup < 3; backup++)
+        {
+            Directory.CreateDirectory(copy);
+            var tree = new TreeCopy(source, copy, DateTimeOffset.UtcNow, readAt: null) { SavedIdentities = saved };
+            tree.Update(isFrozen: false, CancellationToken.None);
+            (saved, var hasReused) = tree.Identities();
+            Assert.Equal((1, false), (saved.Count, hasReused));
+            DirectoryTree.Delete(copy);
+        }
+    }
+
+    private static ulong InodeOf(string path, string name)
+    {
+        using var folder = DiskFolder.Open(path);
+        return folder.Stat(name)!.Inode;
     }
 
     private async Task<string> FindDifferencesAsync(int seed)

@@ -144,22 +144,6 @@ internal sealed class DiskFolder : IDisposable
 
     public void MakeFolder(string name) => Require(DiskCalls.MakeFolder(_handle, NameOf(name), OwnerOnlyFolder), name);
 
-    /// <summary>Recreates a symbolic link or special file from another directory.</summary>
-    public void MakeLike(string name, DiskFolder other, DiskEntry stat)
-    {
-        var target = new byte[MaxLinkTargetBytes];
-        if (!stat.IsLink)
-        {
-            Require(DiskCalls.MakeNode(_handle, NameOf(name), stat.Mode, 0), name);
-        }
-        else if (DiskCalls.ReadLink(other._handle, NameOf(name), target, MaxLinkTargetBytes - 1) > 0)
-        {
-            Require(DiskCalls.MakeLink(target, _handle, NameOf(name)), name);
-        }
-
-        Require(DiskCalls.ChangeOwner(_handle, NameOf(name), stat.User, stat.Group, Libc.SymlinkNoFollow), name);
-    }
-
     /// <summary>Returns the target of a symbolic link, or an empty string if the link no longer exists.</summary>
     public string ReadLink(string name)
     {

@@ -38,12 +38,8 @@ internal static class Reflinks
         return !one.IsInvalid && !other.IsInvalid && DiskCalls.Clone(other, CloneRequest, one) == 0;
     }
 
-    /// <summary>Empties a file, and makes it a reflink of another one if the file system supports that.</summary>
-    public static bool TryReplace(SafeFileHandle from, SafeFileHandle to)
-    {
-        RandomAccess.SetLength(to, 0);
-        return DiskCalls.Clone(to, CloneRequest, from) == 0;
-    }
+    /// <summary>Makes an empty file a reflink of another one, if the file system supports that.</summary>
+    public static bool TryClone(SafeFileHandle from, SafeFileHandle to) => DiskCalls.Clone(to, CloneRequest, from) == 0;
 
     /// <summary>Reflinks a byte range from one file to the same offset in another file.</summary>
     /// <param name="range">A non-empty range, aligned to the file system's block size.</param>

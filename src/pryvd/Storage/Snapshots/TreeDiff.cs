@@ -32,6 +32,12 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <summary>Finds the changed blocks of a file. If null, changed files are read completely.</summary>
     public IBlockTracker? Tracker { get; init; }
 
+    /// <summary>If null, all files are copied block by block.</summary>
+    public IFileSharer? Sharer { get; init; }
+
+    /// <inheritdoc cref="TreeScanner.MaxEntries"/>
+    public long MaxEntries { get; init; } = long.MaxValue;
+
     /// <summary>Finds the files with direct writes. Null if no program writes to the folder.</summary>
     public DirectWriters? DirectWriters { get; init; }
 
@@ -63,7 +69,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <exception cref="IOException">A file cannot be read.</exception>
     public PassResult Run(DiskFolder root, TreeEntry known, TreeEntry copy)
     {
-        var scanner = new TreeScanner(settledBefore, Threads, cancel) { Excluded = Excluded };
+        var scanner = new TreeScanner(settledBefore, Threads, cancel) { Excluded = Excluded, MaxEntries = MaxEntries };
         var found = scanner.Scan(root, known);
         var manifest = IsSame(found, copy) ? known : VisitFolder(root, "", found, copy);
         var isQuiet = !scanner.SawChange && !_sawChange;
@@ -207,7 +213,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
                 : VisitSpecial(path, found.Entry, reusable);
         if (linked is not null && entry is not null)
         {
-            _firstNames[linked.Value] = (path, reusable is null);
+            _firstNames[linked.Value] = (path, reusable is null || (reusable.IsShared && !ReferenceEquals(entry, reusable)));
         }
 
         return entry;
@@ -259,6 +265,17 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
 
         FileDiff.AwaitWriters(file);
         var stat = DiskFolder.StatHandle(file);
+        if (known is { IsShared: true })
+        {
+            (known, copy, isKnown) = (null, null, false);
+        }
+
+        if (copy is null && Sharer?.TryShare(folder, path, found.Entry, file) is { } shared)
+        {
+            _changes++;
+            return shared with { FirstPath = "", Hashes = [], IsShared = true };
+        }
+
         if (copy is null)
         {
             Emit(new TreeChange(ChangeKind.Create, path, DiskEntry.FileKind));
@@ -288,6 +305,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
             FirstPath = "",
             Length = stat.Length,
             Hashes = hashes,
+            IsShared = false,
             Changed = isCurrent ? found.Entry.Changed : 0,
             IsProvisional = hasDirectWriter || found.Entry.IsProvisional,
         };

@@ -48,6 +48,9 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     /// </summary>
     public bool IsProvisional { get; init; }
 
+    /// <summary>Whether an <see cref="IFileSharer"/> created the destination file. It has no hashes, and is never written.</summary>
+    public bool IsShared { get; init; }
+
     public bool IsFolder => Kind == DiskEntry.FolderKind;
 
     /// <summary>Whether this is a regular file and not an additional hard link to an earlier entry.</summary>

@@ -146,8 +146,7 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
         Write(file, change);
     }
 
-    /// <summary>Applies a <see cref="ChangeKind.Write"/> or a <see cref="ChangeKind.Zero"/> to an open file.</summary>
-    public static void Write(SafeFileHandle file, TreeChange change)
+    private static void Write(SafeFileHandle file, TreeChange change)
     {
         if (change.Kind == ChangeKind.Write)
         {
@@ -202,7 +201,8 @@ internal sealed class TreePatcher(string root) : IBlockTracker, IDisposable
         return blocks;
     }
 
-    private (DiskFolder Parent, string Name) Resolve(string path)
+    /// <summary>Returns the folder that contains a path. It stays open until the next call or change.</summary>
+    public (DiskFolder Parent, string Name) Resolve(string path)
     {
         var (folder, name) = Split(path);
         return (OpenParent(folder), name);

@@ -28,11 +28,16 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
     private const int LargeFolderEntries = 1_000;
     private const long NanosPerSecond = 1_000_000_000;
 
+    private long _entries;
+
     /// <summary>Whether any file or folder differed from the manifest, or had a change time that could not be trusted.</summary>
     public bool SawChange { get; private set; }
 
     /// <summary>Paths that are treated as absent, with a leading slash and one character per byte.</summary>
     public IReadOnlyList<string> Excluded { get; init; } = [];
+
+    /// <summary>The scan fails if the folder has more files than this.</summary>
+    public long MaxEntries { get; init; } = long.MaxValue;
 
     public ScannedEntry Scan(DiskFolder root, TreeEntry known) => ScanFolder(root, "", known, depth: 0)!.Value;
 
@@ -57,6 +62,13 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
         var added = isCurrent ? [] : AddedNames(folder, knownChildren);
         added.RemoveAll(name => Excluded.Count > 0 && Excluded.Contains($"{path}/{name}"));
         var found = new ScannedEntry?[knownChildren.Length + added.Count];
+        if (Interlocked.Add(ref _entries, found.Length) > MaxEntries)
+        {
+            throw new IOException(
+                $"the folder has more than {MaxEntries} files, and this machine has too little memory to track that many"
+            );
+        }
+
         var isParallel = depth < MaxParallelDepth || found.Length > LargeFolderEntries;
         ParallelLoop.Run(found.Length, isParallel ? threads : 1, number =>
         {

@@ -1,20 +1,20 @@
 using System.IO.Hashing;
 using System.Text;
-using Pryvd.Hosting;
+using Microsoft.Win32.SafeHandles;
 using Pryvd.Model;
 using Pryvd.Snapshots;
 
 namespace Pryvd.Backup.Snapshots;
 
 /// <summary>
-/// Keeps a destination folder in sync with a source folder. Each update copies the files whose ctime has changed. Files that have
-/// been unchanged for a long time are hard-linked instead of copied, so the time and space needed depend only on recent writes.
+/// Applies the passes of <see cref="TreeDiff"/> to a folder on the same machine. Files that have been unchanged for a long time are
+/// hard-linked, and the others are reflinked if possible, so the time and space needed depend only on recent writes.
 /// </summary>
 /// <param name="source">The folder that the instance writes to.</param>
 /// <param name="copy">An empty private folder, preferably on the same file system.</param>
 /// <param name="now">The current time on this machine, for comparison with file timestamps.</param>
 /// <param name="readAt">Files with a later ctime count as recently written, regardless of their mtime. Null if unknown.</param>
-internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, DateTimeOffset? readAt)
+internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, DateTimeOffset? readAt) : IFileSharer
 {
     /// <summary>
     /// Files unchanged for this long are hard-linked. A database writes to its active files more often than this.
@@ -32,24 +32,18 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
     private const long NanosPerMilli = 1_000_000;
 
-    /// <summary>A safety margin for comparing file timestamps, because the kernel's clock for them lags slightly.</summary>
-    private const long MarginMs = 100;
-
     private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
     private readonly long _readAt = readAt?.ToUnixTimeMilliseconds() * NanosPerMilli ?? long.MaxValue;
-    private readonly CopyEntry _root = new() { Children = [] };
+    private readonly bool _hasReflinks = Reflinks.AreSupported(copy);
 
-    // Copied files by device and inode, so that hard links in the source become hard links in the copy.
-    private readonly Dictionary<(uint Device, ulong Inode), (string Path, CopyEntry Known)> _byInode = [];
+    // The hard-linked files as they were after their last link was created, which changes the ctime.
+    private readonly Dictionary<(uint Device, ulong Inode), DiskEntry> _linked = [];
 
-    // Time of the last disk flush. If a file was last changed before this time, its next write is guaranteed to update its ctime.
-    private long _flushed;
+    private TreeEntry _manifest = Manifests.Empty;
+    private FlushTimes _flushes = new();
+    private TreePatcher _patcher = new(copy);
+    private TouchedPaths _touched = new();
     private long _freeBytes;
-
-    // Limits the number of tracked files so that they use at most a quarter of the memory. The instances on this node need the
-    // rest.
-    private readonly long _maxEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerEntry;
-    private long _entries;
 
     /// <summary>
     /// A hash of the path and inode of each file in the previous backup (see <see cref="Identities"/>). A newly copied file must
@@ -65,31 +59,34 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// <exception cref="IOException">A file cannot be copied, or there is not enough space.</exception>
     public void Update(bool isFrozen, CancellationToken cancel)
     {
-        var started = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - MarginMs) * NanosPerMilli;
-        if (!isFrozen)
+        (_touched, _freeBytes) = (new TouchedPaths(), 0);
+        _flushes = isFrozen ? _flushes : new FlushTimes();
+        using var patcher = _patcher = new TreePatcher(copy);
+        using var root = DiskFolder.Open(source);
+        var diff = new TreeDiff(Apply, (folder, device) => isFrozen ? _flushes.Find(device) : _flushes.Flush(folder, device), cancel)
         {
-            DurableFile.FlushAll(source);
+            Sharer = this,
+            DirectWriters = isFrozen ? null : new DirectWriters(),
+            Threads = isFrozen ? Environment.ProcessorCount : TreeDiff.BackgroundThreads,
+            // The instances on this node need the rest of the memory.
+            MaxEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerEntry,
+        };
+        try
+        {
+            _manifest = diff.Run(root, _manifest, _manifest).Manifest;
         }
-
-        _byInode.Clear();
-        _entries = 0;
-        var disk = new DriveInfo(copy);
-        _freeBytes = disk.AvailableFreeSpace - Math.Max(SpareBytes, disk.TotalSize / 10);
-        using var from = DiskFolder.Open(source);
-        using var to = DiskFolder.Open(copy);
-        new Pass(this, to, cancel).SyncFolder(from, to, _root, "");
-        _flushed = isFrozen ? _flushed : started;
+        catch
+        {
+            _manifest = _touched.Invalidate(_manifest);
+            throw;
+        }
     }
 
     /// <summary>
     /// Returns whether a file that the snapshot hard-links to was modified after the last copy pass. If so, the snapshot is
     /// inconsistent.
     /// </summary>
-    public bool HasModifiedLink()
-    {
-        using var root = DiskFolder.Open(copy);
-        return HasModifiedLink(root, _root);
-    }
+    public bool HasModifiedLink() => CopiedFiles().Any(file => file.Linked is { } linked && IsModified(file.Stat, linked));
 
     /// <summary>
     /// Computes a hash of the path and inode of each file in the snapshot. The hashes reveal changed files that restic could
@@ -103,286 +100,149 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     {
         var all = new HashSet<ulong>();
         var hasReused = false;
-        Add(_root, "");
-        return (all, hasReused);
-
-        void Add(CopyEntry folder, string path)
+        foreach (var (path, stat, linked) in CopiedFiles())
         {
-            foreach (var (name, entry) in folder.Children)
-            {
-                if (entry.IsFolder)
-                {
-                    Add(entry, $"{path}{name}/");
-                    continue;
-                }
-
-                var identity = Identity(path + name, entry.Content is null ? entry.Stat.Inode : entry.CopyInode);
-                all.Add(identity);
-                hasReused |= entry.Content is not null && SavedIdentities.Contains(identity);
-            }
+            var identity = Identity(path, stat.Inode);
+            all.Add(identity);
+            hasReused |= linked is null && SavedIdentities.Contains(identity);
         }
+
+        return (all, hasReused);
+    }
+
+    public TreeEntry? TryShare(DiskFolder folder, string path, TreeEntry entry, SafeFileHandle file)
+    {
+        var stat = DiskFolder.StatHandle(file);
+        var shared = TryLink(folder, path, entry, stat) ?? TryReflink(path, entry, file);
+        if (shared is null)
+        {
+            RequireSpace(stat.Bytes);
+        }
+
+        return shared;
     }
 
     private static ulong Identity(string path, ulong inode) => XxHash3.HashToUInt64(Encoding.Latin1.GetBytes(path), (long)inode);
-
-    private bool IsCold(DiskEntry stat) => stat.Written < _coldBefore;
-
-    private static bool HasModifiedLink(DiskFolder folder, CopyEntry known)
-    {
-        foreach (var (name, entry) in known.Children)
-        {
-            if (!entry.IsFolder)
-            {
-                if (entry is { Content: null, Stat.IsFile: true } && IsModified(folder.Stat(name), entry.Stat))
-                {
-                    return true;
-                }
-
-                continue;
-            }
-
-            using var inside = folder.OpenFolder(name);
-            if (inside is null || HasModifiedLink(inside, entry))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
 
     /// <summary>
     /// Returns whether a hard-linked file was modified. A changed ctime is ignored if the link count has changed too, because
     /// deleting the source file changes both without modifying the content.
     /// </summary>
-    private static bool IsModified(DiskEntry? now, DiskEntry stat) =>
-        now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
+    private static bool IsModified(DiskEntry now, DiskEntry stat) =>
+        now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
 
-    /// <summary>A file or folder in the destination tree.</summary>
-    private sealed class CopyEntry
+    private TreeEntry? TryLink(DiskFolder folder, string path, TreeEntry entry, DiskEntry stat)
     {
-        private static readonly Dictionary<string, CopyEntry> Nothing = [];
+        var key = (stat.Device, stat.Inode);
+        var isUntouched = _linked.TryGetValue(key, out var before) ? before.Changed == stat.Changed : stat.Changed < _readAt;
+        if (stat.Written >= _coldBefore || !isUntouched)
+        {
+            return null;
+        }
 
-        public DiskEntry Stat { get; set; } = null!;
+        Apply(new TreeChange(ChangeKind.Remove, path));
+        var (parent, name) = _patcher.Resolve(path);
 
-        public Dictionary<string, CopyEntry> Children { get; init; } = Nothing;
+        // The source may have been replaced or written just before it was linked.
+        if (!folder.TryLink(name, parent, name) || parent.Stat(name) is not { } linked || !linked.IsSameInode(stat))
+        {
+            return null;
+        }
 
-        public bool IsFolder => Children != Nothing;
-
-        /// <summary>The block hashes of the copied file. Null if the file is hard-linked instead of copied.</summary>
-        public CopiedContent? Content { get; init; }
-
-        /// <summary>The inode of the copy. Set only if <see cref="Content"/> is not null.</summary>
-        public ulong CopyInode { get; init; }
+        _linked[key] = linked with { Written = stat.Written };
+        return linked.Written != stat.Written
+            ? null
+            : entry with
+            {
+                Metadata = FileMetadata.Read(parent, name, linked),
+                Length = linked.Length,
+                Inode = linked.Inode,
+                Changed = linked.Changed,
+            };
     }
 
-    private sealed class Pass(TreeCopy tree, DiskFolder root, CancellationToken cancel)
+    private TreeEntry? TryReflink(string path, TreeEntry entry, SafeFileHandle file)
     {
-        public void SyncFolder(DiskFolder from, DiskFolder to, CopyEntry known, string path)
+        if (!_hasReflinks)
         {
-            var names = from.Names();
-            foreach (var deleted in known.Children.Keys.Except(names).ToList())
-            {
-                Remove(to, known, deleted);
-            }
-
-            foreach (var name in names)
-            {
-                cancel.ThrowIfCancellationRequested();
-                if (++tree._entries > tree._maxEntries)
-                {
-                    throw new IOException(
-                        $"the folder has more than {tree._maxEntries} files, and this machine has too little memory to "
-                            + "track that many"
-                    );
-                }
-
-                if (
-                    from.Stat(name) is not { } stat
-                    || !(stat.IsFolder ? SyncSubfolder(from, to, known, name, path) : SyncFile(from, to, known, name, stat, path))
-                )
-                {
-                    Remove(to, known, name);
-                }
-            }
-
-            FileMetadata.Read(from, ".", DiskFolder.StatHandle(from.Handle)).Apply(to, ".", isLink: false);
+            return null;
         }
 
-        /// <returns>False if the source folder no longer exists.</returns>
-        private bool SyncSubfolder(DiskFolder from, DiskFolder to, CopyEntry known, string name, string path)
+        Apply(new TreeChange(ChangeKind.Create, path, DiskEntry.FileKind));
+        var (parent, name) = _patcher.Resolve(path);
+        using var target = parent.Write(name, isNew: false);
+        if (!Reflinks.TryClone(file, target))
         {
-            if (known.Children.GetValueOrDefault(name) is not { IsFolder: true } inner)
-            {
-                Remove(to, known, name);
-                to.MakeFolder(name);
-                known.Children[name] = inner = new CopyEntry { Children = [] };
-            }
-
-            using var inside = from.OpenFolder(name);
-            using var copied = to.OpenFolder(name);
-            if (inside is null || !DiskFolder.StatHandle(inside.Handle).IsFolder)
-            {
-                return false;
-            }
-
-            SyncFolder(inside, copied!, inner, $"{path}{name}/");
-            return true;
+            return null;
         }
 
-        /// <returns>False if the source file no longer exists.</returns>
-        private bool SyncFile(DiskFolder from, DiskFolder to, CopyEntry known, string name, DiskEntry stat, string path)
+        Apply(new TreeChange(ChangeKind.SetMetadata, path) { Metadata = entry.Metadata });
+        return entry.IsCurrent(DiskFolder.StatHandle(file)) ? entry : entry with { Changed = 0 };
+    }
+
+    private void Apply(TreeChange change)
+    {
+        _touched.Add(change);
+        RequireSpace(change.Data.Length);
+        _freeBytes -= change.Data.Length;
+        _patcher.Apply(change);
+        if (change is { Kind: ChangeKind.Create, Offset: DiskEntry.FileKind } && SavedIdentities.Count > 0)
         {
-            var previous = known.Children.GetValueOrDefault(name);
-            var inode = (stat.Device, stat.Inode);
-            if (
-                stat.Links > 1
-                && tree._byInode.TryGetValue(inode, out var first)
-                && (previous == first.Known || TryLinkToCopy(first, to, known, name))
-            )
+            // restic would skip a file that has its inode of the previous backup. The number of an open file is not reused.
+            var (parent, name) = _patcher.Resolve(change.Path);
+            using var first = parent.Read(name)!;
+            if (SavedIdentities.Contains(Identity(change.Path, DiskFolder.StatHandle(first).Inode)))
             {
-                return true;
-            }
-
-            if (
-                !IsSame(previous, stat)
-                && !(IsCopied(previous, stat) ? Update(from, to, name, previous!) : Create(from, to, known, name, stat, path))
-            )
-            {
-                return false;
-            }
-
-            tree._byInode[inode] = (path + name, known.Children[name]);
-            return true;
-        }
-
-        private bool IsSame(CopyEntry? previous, DiskEntry stat) =>
-            previous is { IsFolder: false }
-            && previous.Stat.IsSameInode(stat)
-            && previous.Stat.Changed == stat.Changed
-            && (previous.Content is null || stat.Changed < tree._flushed);
-
-        private static bool IsCopied(CopyEntry? previous, DiskEntry stat) =>
-            previous is { Content: not null } && previous.Stat.IsSameInode(stat);
-
-        /// <summary>Creates a hard link to a file that already exists in the destination tree.</summary>
-        private bool TryLinkToCopy((string Path, CopyEntry Known) first, DiskFolder to, CopyEntry known, string name)
-        {
-            Remove(to, known, name);
-            if (!root.TryLink(first.Path, to, name))
-            {
-                return false;
-            }
-
-            known.Children[name] = first.Known;
-            if (first.Known.Content is null)
-            {
-                first.Known.Stat = to.Stat(name)!;
-            }
-
-            return true;
-        }
-
-        /// <returns>False if the source file no longer exists.</returns>
-        private bool Create(DiskFolder from, DiskFolder to, CopyEntry known, string name, DiskEntry stat, string path)
-        {
-            var wasThere = known.Children.GetValueOrDefault(name)?.Stat?.IsSameInode(stat) == true;
-            Remove(to, known, name);
-            if ((!stat.IsFile || (!wasThere && tree.IsCold(stat) && stat.Changed < tree._readAt)) && from.TryLink(name, to, name))
-            {
-                // Check the new hard link, because the source file may have been replaced just before it was linked.
-                if (to.Stat(name) is { } linked && (!linked.IsFile || tree.IsCold(linked)))
-                {
-                    known.Children[name] = new CopyEntry { Stat = linked };
-                    return true;
-                }
-
-                to.Remove(name, isFolder: false);
-            }
-
-            if (stat.IsFile)
-            {
-                known.Children[name] = new CopyEntry
-                {
-                    Stat = stat,
-                    Content = new CopiedContent(),
-                    CopyInode = Create(to, name, path),
-                };
-                return Update(from, to, name, known.Children[name]);
-            }
-
-            to.MakeLike(name, from, stat);
-            known.Children[name] = new CopyEntry { Stat = stat };
-            return true;
-        }
-
-        /// <returns>False if the source file no longer exists.</returns>
-        private bool Update(DiskFolder from, DiskFolder to, string name, CopyEntry known)
-        {
-            using var file = from.Read(name);
-            if (file is null || DiskFolder.StatHandle(file) is not { IsFile: true } stat)
-            {
-                return false;
-            }
-
-            // Marks the file as changed until it has been copied completely, so that an interrupted copy is repeated.
-            known.Stat = stat with { Changed = 0 };
-            using var target = to.Write(name, isNew: false);
-            known.Content!.Update(file, target, stat, Reserve, cancel);
-            FileMetadata.Read(from, name, stat).Apply(to, name, isLink: false);
-            known.Stat = stat;
-            return true;
-        }
-
-        /// <summary>
-        /// Creates an empty file and returns its inode number. The number always differs from the one that this path had in the
-        /// previous backup, so restic does not skip the file as unchanged.
-        /// </summary>
-        private ulong Create(DiskFolder to, string name, string path)
-        {
-            using var first = to.Write(name, isNew: true);
-            var inode = DiskFolder.StatHandle(first).Inode;
-            if (!tree.SavedIdentities.Contains(Identity(path + name, inode)))
-            {
-                return inode;
-            }
-
-            // Deletes the file and creates it again to get a different inode number. The file system cannot reuse the old number,
-            // because the deleted file is still open.
-            to.Remove(name, isFolder: false);
-            using var second = to.Write(name, isNew: true);
-            return DiskFolder.StatHandle(second).Inode;
-        }
-
-        private void Reserve(long bytes)
-        {
-            tree._freeBytes -= bytes;
-            if (tree._freeBytes < 0)
-            {
-                throw new IOException(
-                    "there is not enough space on the disk to copy the recently written files; "
-                        + $"{Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed"
-                );
+                _patcher.Apply(change);
             }
         }
-
-        private static void Remove(DiskFolder folder, CopyEntry known, string name)
+        else if (change.Kind == ChangeKind.Link)
         {
-            if (!known.Children.Remove(name, out var entry))
+            var stat = StatOf(_patcher, change.Path);
+            if (_linked.TryGetValue((stat.Device, stat.Inode), out var linked))
             {
-                return;
+                _linked[(stat.Device, stat.Inode)] = linked with { Changed = stat.Changed, Links = stat.Links };
             }
-
-            if (entry.IsFolder)
-            {
-                using var inside = folder.OpenFolder(name)!;
-                foreach (var inner in entry.Children.Keys.ToList())
-                {
-                    Remove(inside, entry, inner);
-                }
-            }
-
-            folder.Remove(name, entry.IsFolder);
         }
+    }
+
+    private void RequireSpace(long bytes)
+    {
+        if (bytes <= _freeBytes)
+        {
+            return;
+        }
+
+        var disk = new DriveInfo(copy);
+        _freeBytes = Math.Max(0, disk.AvailableFreeSpace - Math.Max(SpareBytes, disk.TotalSize / 10));
+        if (bytes > _freeBytes)
+        {
+            throw new IOException(
+                "there is not enough space on the disk to copy the recently written files; "
+                    + $"{Quantities.FormatApproximateSize(bytes - _freeBytes)} more are needed"
+            );
+        }
+    }
+
+    /// <summary>Lists every name of each regular file in the copy. Linked is null for a file that has its own inode.</summary>
+    private IEnumerable<(string Path, DiskEntry Stat, DiskEntry? Linked)> CopiedFiles()
+    {
+        using var reader = new TreePatcher(copy);
+        foreach (var (path, entry) in FilesIn(_manifest, ""))
+        {
+            var stat = StatOf(reader, path);
+            yield return (path, stat, stat.Inode == entry.Inode ? _linked.GetValueOrDefault((stat.Device, stat.Inode)) : null);
+        }
+    }
+
+    private static IEnumerable<(string Path, TreeEntry Entry)> FilesIn(TreeEntry folder, string prefix) =>
+        folder
+            .Children.Where(child => child.IsFolder || child.Kind == DiskEntry.FileKind)
+            .SelectMany(child => child.IsFolder ? FilesIn(child, $"{prefix}{child.Name}/") : [(prefix + child.Name, child)]);
+
+    private static DiskEntry StatOf(TreePatcher folders, string path)
+    {
+        var (parent, name) = folders.Resolve(path);
+        return parent.Stat(name) ?? throw new IOException("a file of the snapshot was deleted");
     }
 }
