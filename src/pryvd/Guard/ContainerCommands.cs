@@ -21,7 +21,7 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     /// Maximum number of unanswered commands per container, so that health checks do not pile up in the container engine. It is
     /// more than 1, so that a second hook can undo a hook that got no answer.
     /// </summary>
-    internal const int MaxInDoubt = 3;
+    private const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;
 
     private readonly List<(GuardCaller Caller, ulong Id, ContainerCommand Command)> _running = [];

@@ -25,20 +25,29 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
     {
         var only = Number("SIM_COMPONENT_SEED");
         var (first, seeds) = only is { } seed ? (seed, 1) : (1, Number("SIM_COMPONENT_SEEDS") ?? 12);
-        var promotions = Enumerable.Range(first, seeds).Sum(Run);
+        var promotions = Enumerable.Range(first, seeds).Sum(number => Run(number, positionStep: 1));
 
         output.WriteLine($"{seeds} seeds, {promotions} promotions");
         Assert.True(only is not null || promotions >= seeds, $"only {promotions} promotions");
+    }
+
+    [Fact]
+    [Trait("Length", "Slow")]
+    public void The_promotion_of_a_follower_that_is_behind_is_found_as_a_lost_commit()
+    {
+        var failure = Assert.Throws<SimulationException>(() => Enumerable.Range(1, 30).Sum(seed => Run(seed, positionStep: 16)));
+
+        Assert.Contains("lacks some of the", failure.Message, StringComparison.Ordinal);
     }
 
     private static int? Number(string variable) =>
         Environment.GetEnvironmentVariable(variable) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
     /// <returns>The number of promotions.</returns>
-    private static int Run(int seed)
+    private static int Run(int seed, int positionStep)
     {
         var run = new ComponentRun((ulong)seed, 3 + (seed % 3), drift: 0.02, isCalm: true);
-        var database = run.Database = new SimDatabase(run, "shop.db");
+        var database = run.Database = new SimDatabase(run, "shop.db") { PositionStep = positionStep };
         try
         {
             Deploy(run);

@@ -35,7 +35,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
     /// over without the others.
     /// </summary>
     [Fact]
-    public void Nodes_of_release_0_2_lose_acknowledged_writes() =>
+    public void A_cluster_that_cannot_record_its_followers_loses_acknowledged_writes() =>
         Assert.Contains(
             "others were acknowledged",
             Assert

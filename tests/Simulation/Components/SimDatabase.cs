@@ -22,6 +22,9 @@ internal sealed class SimDatabase(ComponentRun run, string component)
 
     public int Promotions { get; private set; } = -1;
 
+    /// <summary>The position counts commits in steps of this size. More than 1 hides which follower is ahead.</summary>
+    public int PositionStep { get; init; } = 1;
+
     private InstanceId? Primary { get; set; }
 
     public void Tick()
@@ -109,7 +112,7 @@ internal sealed class SimDatabase(ComponentRun run, string component)
 
         // Positions of different timelines cannot be compared.
         var hasPosition = isPrimary ? replica.Quorum is not null : replica.Term == primary.Quorum.Term;
-        var position = new ReplicaPosition(own.Generation, node.Applied.Value, hasPosition ? replica.Commits.Count : null);
+        var position = new ReplicaPosition(own.Generation, node.Applied.Value, hasPosition ? replica.Commits.Count / PositionStep : null);
         node.ToAgent(new AgentEvent.PositionRead(process, position, IsAwaited: !isPrimary));
     }
 

@@ -5,6 +5,19 @@ namespace Pryvd.Leader;
 /// <summary>Converts the planner's decisions to their protobuf form for commands.</summary>
 internal static class DecisionMessages
 {
+    /// <summary>
+    /// Leaves out the decisions that a listed node could not apply, such as a lost node of an old release. One such decision would
+    /// get the whole command rejected, and with it every failover.
+    /// </summary>
+    public static IEnumerable<Planning.Decision> SupportedBy(Model.ClusterState state, IEnumerable<Planning.Decision> decisions)
+    {
+        var oldest = state.Nodes.Active.Min(node => (uint?)node.CommandVersion) ?? Commands.CommandVersions.Known;
+        return decisions.Where(decision =>
+            oldest >= Commands.CommandVersions.Known
+            || oldest >= Commands.CommandVersions.RequiredBy(new() { Decide = new() { Decisions = { ToProto(decision) } } })
+        );
+    }
+
     public static Pryv.Internal.V1.Decision ToProto(Planning.Decision decision)
     {
         var message = new Pryv.Internal.V1.Decision

@@ -67,7 +67,6 @@ internal static class AutoPorts
                 assignment is { Wanted: true, Ports.Count: > 0 }
                 && builder.Input.Running.StatusOf(assignment) is { Reason: StatusReason.PortTaken } status
                 && status.Restart == assignment.Restart
-                && CommandVersions.FindNodeBehind(builder.Input.State, FeatureVersions.PortReassignment) is null
                 && builder.Pool.Find(assignment.Node) is { } slot
             )
             {

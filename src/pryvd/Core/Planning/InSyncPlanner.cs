@@ -16,11 +16,6 @@ internal static class InSyncPlanner
     public static void Plan(PlanBuilder builder)
     {
         var input = builder.Input;
-        if (!Succession.IsSyncTracked(input.State))
-        {
-            return;
-        }
-
         foreach (
             var item in builder.Instances.Where(item =>
                 item.IsAwaiting && Succession.AwaitedSince(input.State, item.Assignment!) is null

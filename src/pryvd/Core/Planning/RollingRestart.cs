@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
@@ -85,15 +84,6 @@ internal static class RollingRestart
     /// </summary>
     private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
-        if (CommandVersions.FindNodeBehind(builder.Input.State, FeatureVersions.RollingRestarts) is { } behind)
-        {
-            return (
-                $"node {behind.Name} runs an older version of pryvd, so restart the component manually with 'pryvd "
-                    + "component restart'",
-                false
-            );
-        }
-
         if (instances[0].Component is { Update.IsPaused: true } component)
         {
             return ($"the component is paused; 'pryvd component resume {component.Name}' continues", false);

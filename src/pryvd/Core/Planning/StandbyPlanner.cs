@@ -29,10 +29,6 @@ internal static class StandbyPlanner
         if (due.Count == 0)
         {
             MoveBlockedStandby(builder);
-        }
-
-        if (due.Count == 0 || CommandVersions.FindNodeBehind(input.State, FeatureVersions.Standbys) is not null)
-        {
             return;
         }
 
@@ -158,11 +154,6 @@ internal static class StandbyPlanner
         if (!assignment.HomeMade)
         {
             return "the instance gets a standby when its data folder has been created";
-        }
-
-        if (CommandVersions.FindNodeBehind(builder.Input.State, FeatureVersions.Standbys) is { } behind)
-        {
-            return $"the instance gets a standby when pryvd on node {behind.Name} is upgraded";
         }
 
         return Best(builder, assignment, []) is null

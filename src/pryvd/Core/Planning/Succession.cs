@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -13,13 +12,6 @@ public static class Succession
 {
     /// <summary>The longest delay of a failover for a follower that is not recorded as in sync.</summary>
     private static readonly TimeSpan ReturningTimeout = TimeSpan.FromSeconds(30);
-
-    /// <summary>
-    /// Whether all nodes can track which followers are in sync; version 0.2 cannot. Without this tracking, the most up-to-date
-    /// healthy replica replaces a failed primary.
-    /// </summary>
-    public static bool IsSyncTracked(ClusterState state) =>
-        CommandVersions.FindNodeBehind(state, FeatureVersions.InSyncFollowers) is null;
 
     /// <summary>Whether the replica is running, replicates, and is on a responsive node.</summary>
     public static bool IsAvailable(ClusterState state, Assignment copy) =>
@@ -86,9 +78,7 @@ public static class Succession
             return $"no other replica can take over: their 'position' hooks fail{DescribeRemedy(input, primary, withPositionHook[0], "anyway")}";
         }
 
-        List<Assignment> missing = !IsSyncTracked(input.State)
-            ? []
-            :
+        List<Assignment> missing =
             [
                 .. UnavailableInSync(input.State, primary),
                 .. withPositionHook
@@ -152,8 +142,7 @@ public static class Succession
     private static bool MaySucceed(PlanInput input, Assignment primary, Assignment follower) =>
         primary.Spec.IsSynchronous
             ? follower.InSync && CommitQuorum.HoldersOf(input.Running, primary).Count > 0
-            : !IsSyncTracked(input.State)
-                || follower.InSync
+            : follower.InSync
                 || IsCaughtUp(input, primary, follower)
                 || IsAheadOfInSync(input, primary, follower);
 

@@ -110,7 +110,6 @@ internal static class ComponentMessages
         if (
             assignment.Role == InstanceRole.Follower
             && assignment.Spec.Hooks.ContainsKey(HookNames.Position)
-            && Planning.Succession.IsSyncTracked(state)
         )
         {
             shown.InSync = assignment.InSync;

@@ -19,38 +19,14 @@ internal static class GuardFrames
     /// </summary>
     public const int Version = 9;
 
-    /// <summary>The oldest protocol version, that of release 0.4, with which the daemon starts instances.</summary>
+    /// <summary>The oldest protocol version, that of release 0.4, with which the daemon starts instances and commands.</summary>
     public const int MinVersion = 7;
-
-    /// <summary>The first protocol version in which the guard process runs short commands and stores stop settings.</summary>
-    public const int WithCommands = 2;
-
-    /// <summary>The first protocol version in which the guard process starts containers and runs commands in them.</summary>
-    public const int WithContainers = 3;
-
-    /// <summary>
-    /// The first protocol version in which the guard process runs a container's commands inside the container. Older versions run
-    /// them on the host, with full privileges.
-    /// </summary>
-    public const int WithConfinement = 5;
-
-    /// <summary>The first protocol version that supports freezing instances briefly.</summary>
-    public const int WithFreezing = 7;
-
-    /// <summary>
-    /// The first protocol version that can send signals to commands, and run a command in a container with a terminal or as
-    /// another user.
-    /// </summary>
-    public const int WithTerminals = 7;
 
     /// <summary>The first protocol version that can run a cloned component isolated from the network.</summary>
     public const int WithIsolation = 8;
 
     /// <summary>The first protocol version that gives bridges the names by which the firewall isolates namespaces.</summary>
     public const int WithNamespaces = 9;
-
-    /// <summary>The first protocol version that supports standard input for commands.</summary>
-    public const int WithInput = 4;
 
     public static byte[] Encode(IMessage message)
     {

@@ -384,7 +384,7 @@ public sealed class CheckTests
         public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) =>
             throw new NotSupportedException();
 
-        public Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan timeout, CancellationToken ct) =>
+        public Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan timeout, CancellationToken ct) =>
             throw new NotSupportedException();
 
         public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => throw new NotSupportedException();

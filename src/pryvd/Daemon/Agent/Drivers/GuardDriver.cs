@@ -36,8 +36,6 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     /// <summary>A separate connection for commands, so that hanging commands do not delay other calls.</summary>
     private GuardConnection? _commands;
 
-    private readonly DirectContainerCommands _directCommands = new();
-
     public GuardDriver(string dataDir)
         : this(dataDir, OwnProgram.Command) { }
 
@@ -63,15 +61,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
     {
-        if ((await ConnectionAsync(ct)).Version < GuardFrames.MinVersion)
-        {
-            throw new DriverException(
-                "The guard process of this node is too old to start instances for this daemon. Restart pryvd-guard at a "
-                    + "time when instances with automatic failover may be interrupted, or reboot the node: 'pryvd node roll "
-                    + "--reboot'."
-            );
-        }
-
+        RequireSupported(await ConnectionAsync(ct));
         if (
             request.Container?.Network is not null
             && NamespaceName.IsQualified(request.Instance.Component)
@@ -165,7 +155,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct)
     {
-        if ((await ConnectionAsync(ct)).Version < GuardFrames.WithCommands)
+        if ((await ConnectionAsync(ct)).Version < GuardFrames.MinVersion)
         {
             return null;
         }
@@ -189,39 +179,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     public async Task<CommandExit?> RunAsync(CommandRequest command, CancellationToken ct)
     {
         var connection = await CommandsAsync(ct);
+        RequireSupported(connection);
         var isolation = _isolation.For(command.Environment, []);
         if (isolation is not null)
         {
             CloneIsolation.RequireSupport(connection.Version);
-        }
-
-        if (connection.Version < GuardFrames.WithCommands && command.Inside is null)
-        {
-            return null;
-        }
-
-        if (connection.Version < GuardFrames.WithContainers && command.Inside is not null)
-        {
-            throw new DriverException(
-                "The guard process of this node is older than its daemon and cannot run commands in containers. "
-                    + "Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
-            );
-        }
-
-        if (
-            connection.Version < (command.OnStarted is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals)
-            && command.Inside is not null
-        )
-        {
-            return await _directCommands.RunAsync(command, await ContainerOfAsync(command.Inside.Value, ct), ct);
-        }
-
-        if (connection.Version < GuardFrames.WithInput && command.Input is not null)
-        {
-            throw new DriverException(
-                "The guard process of this node is older than its daemon and cannot run commands that read standard "
-                    + "input. Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
-            );
         }
 
         var request = new GuardRequest { Command = GuardMessages.CommandOf(command) };
@@ -266,7 +228,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    public async Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct)
+    public async Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct)
     {
         var deadline = Hosting.Deadline.In(HoldQueueTimeout);
         while (true)
@@ -282,14 +244,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    private async Task<FrozenInstance?> HoldOnceAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct)
+    private async Task<FrozenInstance> HoldOnceAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct)
     {
         var connection = await ConnectionAsync(ct);
-        if (connection.Version < GuardFrames.WithFreezing)
-        {
-            return null;
-        }
-
+        RequireSupported(connection);
         var request = new GuardRequest
         {
             Hold = new GuardHold
@@ -354,12 +312,23 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         _opening.Dispose();
     }
 
-    private async Task<GuardRun> ContainerOfAsync((InstanceId Instance, long Run) inside, CancellationToken ct) =>
-        (await CallAsync(() => new GuardRequest { List = new GuardList() }, ct)).Runs.Runs.FirstOrDefault(run =>
-            run is { Container.Length: > 0, Pid: > 0, End: null }
-            && run.Run == inside.Run
-            && GuardMessages.IdOf(run) == inside.Instance
-        ) ?? throw new DriverException($"{inside.Instance} is not running in a container.");
+    /// <summary>
+    /// A guard runs until its machine reboots, so it can be of any release. The instances of an unsupported one keep running, and
+    /// their command checks count as inconclusive, because a restart would stop them for good.
+    /// </summary>
+    private static void RequireSupported(GuardConnection connection)
+    {
+        if (connection.Version < GuardFrames.MinVersion)
+        {
+            throw new DriverException(
+                "The guard process of this node is too old for this daemon. Restart pryvd-guard at a time when instances with "
+                    + "automatic failover may be interrupted, or reboot the node: 'pryvd node roll --reboot'."
+            )
+            {
+                IsEngineUnresponsive = true,
+            };
+        }
+    }
 
     private Task<GuardReply> LeaseAsync(InstanceId instance, long run, long endBootMs, bool shorten, CancellationToken ct) =>
         CallAsync(

@@ -48,18 +48,18 @@ public interface IDriver
 
     /// <summary>
     /// Runs a short command and waits for it to exit. The command is started in the same way as an instance. Cancellation kills
-    /// the command. Returns null if the driver has not been started yet or is an older version than this daemon.
+    /// the command. Returns null if the driver has not been started yet.
     /// </summary>
     Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct);
 
     /// <summary>
     /// Freezes all processes of an instance. The processes resume when the caller thaws them, when the calling process exits, or
-    /// when the timeout expires. Returns null if the driver is too old to support freezing.
+    /// when the timeout expires.
     /// </summary>
     /// <param name="instance">The id of the whole instance, not of one of its programs (parts).</param>
     /// <param name="maxDuration">Maximum duration, counted from when the first process is frozen.</param>
     /// <param name="ct">Cancels the freeze and resumes the processes.</param>
-    Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct);
+    Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct);
 
     /// <summary>Lets the driver discard its record of an exited process, after the exit was recorded.</summary>
     Task ForgetAsync(InstanceId instance, long run, CancellationToken ct);

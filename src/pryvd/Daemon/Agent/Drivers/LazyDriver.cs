@@ -48,7 +48,7 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
         return IsNeeded() ? await inner.RunAsync(request, ct) : null;
     }
 
-    public async Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct) =>
+    public async Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct) =>
         IsNeeded()
             ? await inner.FreezeAsync(instance, maxDuration, ct)
             : new FrozenInstance(() => Task.FromResult(new FreezeResult(TimeSpan.Zero, null)));

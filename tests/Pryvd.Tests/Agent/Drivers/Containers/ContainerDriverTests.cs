@@ -1,7 +1,6 @@
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
-using GuardRun = Pryv.Internal.V1.GuardRun;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
@@ -377,36 +376,6 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
 
         Assert.Equal(0, end!.ExitCode);
         Assert.Equal(await File.ReadAllTextAsync(input), await File.ReadAllTextAsync(output));
-    }
-
-    /// <summary>
-    /// A guard of version 0.2 would run the commands with full privileges on the host, so the daemon does not use it for them.
-    /// </summary>
-    [Fact]
-    public async Task With_an_older_guard_the_daemon_runs_commands_in_containers_itself()
-    {
-        var request = Lab.Shell("exec sleep 100") with { User = "core" };
-        await Lab.StartAsync(request);
-        var beside = new DirectContainerCommands();
-        var run = new GuardRun { Container = Containers.NameOf(request), Engine = Engine.Socket };
-
-        Assert.Equal(
-            0,
-            (
-                await beside.RunAsync(
-                    Command(request, "[ $(id -u) = 1234 ] && [ \"$HOME\" = / ]", 10_000),
-                    run,
-                    CancellationToken.None
-                )
-            ).ExitCode
-        );
-        Assert.Null(
-            (await beside.RunAsync(Command(request, "exec sleep 100", HangTimeoutMs), run, CancellationToken.None)).ExitCode
-        );
-        using var cancel = new CancellationTokenSource(500);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
-            beside.RunAsync(Command(request, "exec sleep 100", 60_000), run, cancel.Token)
-        );
     }
 
     [Fact]

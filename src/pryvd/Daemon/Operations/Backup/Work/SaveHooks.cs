@@ -129,12 +129,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     private async Task<string?> PauseProcessesAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         _ = InstanceId.TryParse(Instance, out var instance);
-        if (await driver.FreezeAsync(instance, PauseLimit, cancel) is not { } pause)
-        {
-            return "the guard process on this node is older than the daemon and cannot pause processes. Restart pryvd-guard "
-                + "at a time when instances with automatic failover may be interrupted";
-        }
-
+        var pause = await driver.FreezeAsync(instance, PauseLimit, cancel);
         string? timeoutError;
         FreezeResult time;
         try

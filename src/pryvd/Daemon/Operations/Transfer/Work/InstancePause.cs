@@ -30,11 +30,7 @@ internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpa
         var runs = await driver.ListAsync(CancellationToken.None);
         var isRunning = runs.Any(run => run.Instance.Parent == instance && run.End is null);
         var limit = isRunning ? runningLimit : StandbySchedule.MaxHoldOfStopped;
-        var pause = await driver.FreezeAsync(instance, limit, CancellationToken.None)
-            ?? throw new SnapshotException(
-                $"the guard process on the node of {instance} is older than the daemon and cannot pause the instance. "
-                    + "'systemctl restart pryvd-guard' starts the new guard; running instances continue"
-            );
+        var pause = await driver.FreezeAsync(instance, limit, CancellationToken.None);
         using var timeout = new CancellationTokenSource(limit);
         FreezeResult result;
         try
