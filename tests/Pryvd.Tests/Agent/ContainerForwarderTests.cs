@@ -19,6 +19,9 @@ public sealed class ContainerForwarderTests
         var spec = Core.Make.Spec("shop") with { Count = instances, Command = [], Parts = [web] };
         var process = PartAssignments.For(Core.Make.Assignment(new InstanceId("shop", 0), generation: 1, spec))[0];
 
-        Assert.Equal(isNeeded, ContainerForwarder.NeedsForwarding(new ServiceProcess(process, 1, IsAlternate: false, Serves: true)));
+        Assert.Equal(
+            isNeeded,
+            ContainerForwarder.NeedsForwarding(new ServiceProcess(process, 1, IsAlternate: false, Serves: true))
+        );
     }
 }

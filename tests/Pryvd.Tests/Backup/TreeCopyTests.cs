@@ -68,7 +68,10 @@ public sealed class TreeCopyTests : IDisposable
         tree.Update(isFrozen: true, CancellationToken.None);
         File.WriteAllText($"{source}/cold", "later");
 
-        Assert.Equal(("new", InodeOf(copy, "cold"), false), (File.ReadAllText($"{copy}/cold"), InodeOf(copy, "second"), tree.HasModifiedLink()));
+        Assert.Equal(
+            ("new", InodeOf(copy, "cold"), false),
+            (File.ReadAllText($"{copy}/cold"), InodeOf(copy, "second"), tree.HasModifiedLink())
+        );
     }
 
     [Fact]

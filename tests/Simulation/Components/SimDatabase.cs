@@ -112,7 +112,11 @@ internal sealed class SimDatabase(ComponentRun run, string component)
 
         // Positions of different timelines cannot be compared.
         var hasPosition = isPrimary ? replica.Quorum is not null : replica.Term == primary.Quorum.Term;
-        var position = new ReplicaPosition(own.Generation, node.Applied.Value, hasPosition ? replica.Commits.Count / PositionStep : null);
+        var position = new ReplicaPosition(
+            own.Generation,
+            node.Applied.Value,
+            hasPosition ? replica.Commits.Count / PositionStep : null
+        );
         node.ToAgent(new AgentEvent.PositionRead(process, position, IsAwaited: !isPrimary));
     }
 

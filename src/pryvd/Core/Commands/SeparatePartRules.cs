@@ -21,12 +21,7 @@ internal static class SeparatePartRules
             .FirstOrDefault(obstacle => obstacle is not null);
     }
 
-    private static string? FindUnsupported(
-        ClusterState state,
-        ComponentSpec whole,
-        PartSpec part,
-        List<ComponentSpec> stored
-    )
+    private static string? FindUnsupported(ClusterState state, ComponentSpec whole, PartSpec part, List<ComponentSpec> stored)
     {
         if (SpecRules.WhyNotSeparate(whole, part) is { } reason)
         {

@@ -346,7 +346,12 @@ public sealed partial class LeaderLoop(NodeId self)
             return;
         }
 
-        foreach (var decisions in DecisionMessages.SupportedBy(input.State, plan.Decisions).Chunk(MaxDecisionsPerCommand).Take(MaxCommandsPerPlan))
+        foreach (
+            var decisions in DecisionMessages
+                .SupportedBy(input.State, plan.Decisions)
+                .Chunk(MaxDecisionsPerCommand)
+                .Take(MaxCommandsPerPlan)
+        )
         {
             _undecided.UnionWith(
                 decisions

@@ -44,8 +44,7 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
     /// <summary>The node's rules do not apply to a container with its own network stack.</summary>
     private bool UsesNodeKernel => Assignment.Spec.Parts.All(part => ContainerSettings.UseNodeKernel(part.Container));
 
-    public static bool HasSeveralContainers(PartSpec part) =>
-        part is { StartsFirst: true } or { Count: > 1 } or { Nodes: > 1 };
+    public static bool HasSeveralContainers(PartSpec part) => part is { StartsFirst: true } or { Count: > 1 } or { Nodes: > 1 };
 
     /// <summary>Returns the rules and the hosts entries with which one container reaches the other parts.</summary>
     public ClientForwarding For(ServiceContainer client)

@@ -79,12 +79,12 @@ public static class Succession
         }
 
         List<Assignment> missing =
-            [
-                .. UnavailableInSync(input.State, primary),
-                .. withPositionHook
-                    .Where(item => item.Assignment!.InSync && PositionOf(input, item) is null)
-                    .Select(item => item.Assignment!),
-            ];
+        [
+            .. UnavailableInSync(input.State, primary),
+            .. withPositionHook
+                .Where(item => item.Assignment!.InSync && PositionOf(input, item) is null)
+                .Select(item => item.Assignment!),
+        ];
         if (missing.Count > 0)
         {
             return $"waiting for {string.Join(" and ", missing.Select(copy => DescribeReplica(input, copy)))}, which may have "
@@ -142,9 +142,7 @@ public static class Succession
     private static bool MaySucceed(PlanInput input, Assignment primary, Assignment follower) =>
         primary.Spec.IsSynchronous
             ? follower.InSync && CommitQuorum.HoldersOf(input.Running, primary).Count > 0
-            : follower.InSync
-                || IsCaughtUp(input, primary, follower)
-                || IsAheadOfInSync(input, primary, follower);
+            : follower.InSync || IsCaughtUp(input, primary, follower) || IsAheadOfInSync(input, primary, follower);
 
     /// <summary>A new leader knows no position of a dead primary, so it can only compare the followers.</summary>
     private static bool IsAheadOfInSync(PlanInput input, Assignment primary, Assignment follower) =>

@@ -275,7 +275,8 @@ public static class SpecFiles
             )
             .Concat(
                 spec.Parts.SelectMany(part =>
-                    ValidateTemplates(new ComponentSpec(part)).Select(error => error with { Path = $"parts.{part.Name}.{error.Path}" })
+                    ValidateTemplates(new ComponentSpec(part))
+                        .Select(error => error with { Path = $"parts.{part.Name}.{error.Path}" })
                 )
             )
             .Where(error => error.Message.Length > 0);

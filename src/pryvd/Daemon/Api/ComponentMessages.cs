@@ -107,10 +107,7 @@ internal static class ComponentMessages
                     }),
             },
         };
-        if (
-            assignment.Role == InstanceRole.Follower
-            && assignment.Spec.Hooks.ContainsKey(HookNames.Position)
-        )
+        if (assignment.Role == InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Position))
         {
             shown.InSync = assignment.InSync;
         }

@@ -16,7 +16,8 @@ internal sealed class TouchedPaths
     }
 
     /// <summary>Returns the manifest from before the pass, changed so that the next pass replaces or removes each touched path.</summary>
-    public TreeEntry Invalidate(TreeEntry manifest) => Invalidate(manifest, [.. _paths.Select(path => path.Split('/'))], depth: 0);
+    public TreeEntry Invalidate(TreeEntry manifest) =>
+        Invalidate(manifest, [.. _paths.Select(path => path.Split('/'))], depth: 0);
 
     /// <summary>No file is of this kind, so the entry matches nothing.</summary>
     private static TreeEntry Unknown(string name) => new(name, Kind: 0, default);
@@ -28,12 +29,20 @@ internal sealed class TouchedPaths
             return Unknown(entry.Name);
         }
 
-        var children = new SortedDictionary<string, TreeEntry>(entry.Children.ToDictionary(child => child.Name), StringComparer.Ordinal);
+        var children = new SortedDictionary<string, TreeEntry>(
+            entry.Children.ToDictionary(child => child.Name),
+            StringComparer.Ordinal
+        );
         foreach (var below in paths.GroupBy(names => names[depth]).Where(below => below.Key.Length > 0))
         {
             children[below.Key] = Invalidate(entry.Child(below.Key) ?? Unknown(below.Key), [.. below], depth + 1);
         }
 
-        return entry with { Changed = 0, Metadata = default, Children = [.. children.Values] };
+        return entry with
+        {
+            Changed = 0,
+            Metadata = default,
+            Children = [.. children.Values],
+        };
     }
 }

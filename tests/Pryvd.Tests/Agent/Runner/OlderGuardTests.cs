@@ -19,7 +19,15 @@ public sealed class OlderGuardTests : IDisposable
     {
         _ = AnswerAsync();
         await using var driver = new GuardDriver(_folder.Path, ["/bin/false"]);
-        var command = new CommandRequest(["/bin/true"], new Dictionary<string, string>(), "/", null, 1_000, "/dev/null", "/dev/null");
+        var command = new CommandRequest(
+            ["/bin/true"],
+            new Dictionary<string, string>(),
+            "/",
+            null,
+            1_000,
+            "/dev/null",
+            "/dev/null"
+        );
 
         var refusal = await Assert.ThrowsAsync<DriverException>(() => driver.RunAsync(command, CancellationToken.None));
 

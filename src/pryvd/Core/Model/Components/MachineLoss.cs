@@ -33,8 +33,7 @@ public static class MachineLoss
         }
     }
 
-    private static bool IsDatabase(PartSpec part) =>
-        PostgresImage.MajorOf(part) > 0 && PostgresImage.DataMountsOf(part).Any();
+    private static bool IsDatabase(PartSpec part) => PostgresImage.MajorOf(part) > 0 && PostgresImage.DataMountsOf(part).Any();
 
     private static string CostOf(Settings settings, ComponentSpec spec, PartSpec part)
     {

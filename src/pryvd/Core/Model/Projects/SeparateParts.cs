@@ -48,8 +48,7 @@ public static class SeparateParts
             };
 
     /// <summary>Returns the services of a stored spec that run in database members.</summary>
-    public static IEnumerable<PartSpec> DatabaseParts(this ComponentSpec spec) =>
-        spec.Separate.Select(item => item.Parts[0]);
+    public static IEnumerable<PartSpec> DatabaseParts(this ComponentSpec spec) => spec.Separate.Select(item => item.Parts[0]);
 
     public static bool HasDatabase(this ComponentSpec spec, string part) => spec.Separate.Any(item => item.Name == part);
 

@@ -506,13 +506,7 @@ internal static class SpecFields
                     + "node and are moved, backed up and updated together",
                 scope: KeyScope.Component
             )
-            .AddStored(
-                Parts,
-                new PartListCodec(table),
-                s => s.Parts,
-                (s, parts) => s with { Parts = parts },
-                since: 3
-            )
+            .AddStored(Parts, new PartListCodec(table), s => s.Parts, (s, parts) => s with { Parts = parts }, since: 3)
             .Add(
                 "after",
                 new MapCodec<PartStage>(

@@ -21,10 +21,7 @@ internal static class SpecYamlWriter
     public static YamlMap PartToYaml(ComponentSpec parent, PartSpec part) =>
         ToYaml(
             KeyScope.Part,
-            new ComponentSpec(part)
-            {
-                Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
-            },
+            new ComponentSpec(part) { Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary() },
             [.. parent.Ports.Where(port => port.Part == part.Name)],
             []
         );

@@ -45,8 +45,7 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     }
 
     /// <summary>The command line validates a file with placeholders before it builds or pulls the images.</summary>
-    private static bool IsResolved(PartSpec part) =>
-        part.Image is not null && part.Artifact!.Sha256.Any(digit => digit != '0');
+    private static bool IsResolved(PartSpec part) => part.Image is not null && part.Artifact!.Sha256.Any(digit => digit != '0');
 
     private ImageConfig? ConfigOf(ProcessSpec process) =>
         files

@@ -63,7 +63,11 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         _flushes = isFrozen ? _flushes : new FlushTimes();
         using var patcher = _patcher = new TreePatcher(copy);
         using var root = DiskFolder.Open(source);
-        var diff = new TreeDiff(Apply, (folder, device) => isFrozen ? _flushes.Find(device) : _flushes.Flush(folder, device), cancel)
+        var diff = new TreeDiff(
+            Apply,
+            (folder, device) => isFrozen ? _flushes.Find(device) : _flushes.Flush(folder, device),
+            cancel
+        )
         {
             Sharer = this,
             DirectWriters = isFrozen ? null : new DirectWriters(),
