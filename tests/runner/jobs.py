@@ -145,6 +145,8 @@ def all_jobs() -> Iterator[Job]:
     yield Job("postgres-projects", f"{POSTGRES} {PROJECT_STEPS}", Mode.ALONE, (PACKAGES.name,))
     checks = "create report_idle full_connections hung_engines hung_postmaster"
     yield Job("postgres-checks", f"{POSTGRES} {checks}", Mode.ALONE, (PACKAGES.name,))
+    for name in ("years", "crowd"):
+        yield Job(name, f'export PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES[name].script()}', Mode.ALONE, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
 
     groups = schedule.list_groups(dotnet.assembly("EndToEnd"))

@@ -66,6 +66,8 @@ SUITES = {
     "update": Suite(classes("UpdateUnderLoadTests")),
     "upgrade": Suite(classes("Components.UpgradeTests"), setup=f"tests/releases.sh out/releases; {seeds('UPGRADE', 1, 1)}"),
     "users": Suite(classes("UserMoveTests")),
+    "years": Suite(setup="tests/years/run.py years ${ARGS:-}; tests/years/run.py outage"),
+    "crowd": Suite(setup=f'{DOCKER}; tests/years/run.py projects; PATH="$PRYVD_DOCKER:$PATH" ENGINE=docker tests/years/run.py projects'),
 }
 
 

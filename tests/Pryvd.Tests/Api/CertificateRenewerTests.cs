@@ -71,6 +71,19 @@ public sealed class CertificateRenewerTests
         Assert.Equal(serial, node.Session.Identity.Certificate.SerialNumber);
     }
 
+    [Fact]
+    [Trait("Length", "Slow")]
+    public async Task After_weeks_without_power_the_certificate_is_valid_for_a_machine_that_joins()
+    {
+        await using var node = await TestNode.InitAsync();
+
+        node.Clock.Ahead = TimeSpan.FromDays(40);
+        await Within.UntilAsync(() => node.Session.Time.IsSkewed);
+        await RenewalOf(node).RenewIfDueAsync();
+
+        Assert.InRange((node.Session.Identity.Certificate.NotAfter - DateTime.Now).TotalDays, 69, 71);
+    }
+
     private static X509Certificate2 IssuedAt(TestNode node, DateTimeOffset now)
     {
         using var keys = node.Host.IdentityFolder.KeyStore.Load();

@@ -24,6 +24,7 @@ public sealed partial class TrustTests
             .. Numbered("", 17),
             "19",
             "20",
+            "22",
             .. Numbered("M", 14),
             .. Numbered("O", 7),
             .. Numbered("R", 14),

@@ -12,7 +12,10 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
     [Fact]
     public async Task The_port_and_the_socket_serve_node_and_cluster_metrics()
     {
+        var put = Commands.ComponentCommandBuilder.Put(Commands.ComponentCommandBuilder.Spec("core", count: 0));
+        await Pryvd.Membership.LeaderCalls.ProposeAsync(web.Node.Session, put);
         web.Node.Counts.Started("core");
+        web.Node.Counts.Started("deleted");
         web.Node.Counts.Checked("core", passed: false);
         using var reply = await web.Port.GetAsync("metrics");
         var metrics = Read(await reply.Content.ReadAsStringAsync());
@@ -23,6 +26,7 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
         Assert.Equal(0, metrics["pryvd_nodes{node=\"n1\",datacenter=\"dc1\",state=\"dead\"}"]);
         Assert.Equal(1, metrics["pryvd_instance_starts_total{node=\"n1\",datacenter=\"dc1\",component=\"core\"}"]);
         Assert.Equal(1, metrics["pryvd_checks_total{node=\"n1\",datacenter=\"dc1\",component=\"core\",result=\"failed\"}"]);
+        Assert.DoesNotContain(metrics.Keys, series => series.Contains("\"deleted\"", StringComparison.Ordinal));
         Assert.True(metrics["pryvd_disk_free_bytes{node=\"n1\",datacenter=\"dc1\"}"] > 0);
 
         // Some metrics appear only with their first sample, which may be taken between two scrapes.

@@ -97,6 +97,19 @@ public sealed class ImportRulesTests
         Assert.True(SpecVersions.RequiredVersion(SpecJson.Write(SpecOf(Import("ports: ['80:80']"))), 5) < 5);
     }
 
+    [Theory]
+    [InlineData("1400", 1400)]
+    [InlineData("'1380'", 1380)]
+    [InlineData("small", 0)]
+    public void The_MTU_of_a_network_is_kept_or_gets_a_note(string text, int mtu)
+    {
+        var network = $"networks: {{ default: {{ driver_opts: {{ com.docker.network.driver.mtu: {text} }} }} }}";
+        var project = ComposeProject.Import("compose.yaml", $"services: {{ app: {{ image: x }} }}\n{network}", Around);
+
+        Assert.Equal(mtu, SpecOf(project).Parts[0].Mtu);
+        Assert.Equal(mtu == 0, project.Notes.Any(note => note.Advice.Contains("MTU", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void A_refusal_names_its_key_and_line()
     {

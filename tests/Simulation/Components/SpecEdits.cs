@@ -37,6 +37,7 @@ internal static class SpecEdits
     public static readonly Dictionary<string, string[]> Values = new()
     {
         ["count"] = ["0", "3", "each_node"],
+        ["mtu"] = ["1400"],
         ["driver"] = ["systemd"],
         ["artifact"] = ["app.tar.gz"],
         ["image"] = ["other"],

@@ -64,8 +64,10 @@ public static class FeatureVersions
     // Release 0.7
     public const uint BackupDataTime = 7;
     public const uint ClonesWithSeveralDatabases = 7;
+    public const uint ForgottenNodeNames = 7;
     public const uint NamespaceLogins = 7;
     public const uint PurgedVariableHistory = 7;
+    public const uint QuietFrequentRuns = 7;
     public const uint RestoredVersions = 7;
     public const uint ScheduledParts = 7;
 }

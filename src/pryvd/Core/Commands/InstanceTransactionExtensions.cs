@@ -13,7 +13,11 @@ internal static class InstanceTransactionExtensions
     {
         var next = item with { Changed = transaction.Index };
         transaction.Put(next);
-        transaction.Emit(kind, Subject(next.Instance), old is null ? "" : transaction.Show(old), transaction.Show(next));
+        if (kind is not ("instance.started" or "instance.stopped") || !ScheduledRuns.IsRoutine(transaction, next))
+        {
+            transaction.Emit(kind, Subject(next.Instance), old is null ? "" : transaction.Show(old), transaction.Show(next));
+        }
+
         return next;
     }
 

@@ -157,7 +157,9 @@ internal static class MemberCommands
         var removed = transaction.Change(node, node.WithState(NodeState.Decommissioned), "node.dismissed");
         if (transaction.State.Nodes.RemovedCount > Limits.RemovedNodes)
         {
-            transaction.Remove(transaction.State.Nodes.Removed.Last());
+            var oldest = transaction.State.Nodes.Removed.Last();
+            transaction.Remove(oldest);
+            NodeNames.ForgetIfUnused(transaction, oldest.Name);
         }
 
         return Reply.Ok(removed);

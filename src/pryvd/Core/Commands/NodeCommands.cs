@@ -19,7 +19,11 @@ internal static class NodeCommands
         }
 
         var before = transaction.State.Commissioned.GetValueOrDefault(command.Name);
-        if (before is null && transaction.State.Commissioned.Count >= Limits.CommissionedNames)
+        if (
+            before is null
+            && transaction.State.Commissioned.Count >= Limits.CommissionedNames
+            && !NodeNames.TryMakeRoom(transaction)
+        )
         {
             return Reply.Conflict($"{Limits.CommissionedNames} node names are recorded, which is the limit allowed");
         }

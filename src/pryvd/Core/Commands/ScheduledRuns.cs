@@ -11,6 +11,22 @@ internal static class ScheduledRuns
 
     private const int MaxFailureLength = 200;
 
+    private const long FrequentIntervalMs = 1_800_000;
+
+    /// <summary>
+    /// Whether the instance runs more than twice an hour, and its last run succeeded. Its starts and stops then emit no events,
+    /// because they would push all other events out.
+    /// </summary>
+    public static bool IsRoutine(StateTransaction transaction, Assignment item) =>
+        transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.QuietFrequentRuns }
+        && item.Runs is [.., var earlier, { Failure: "" } last]
+        && last.StartMs - earlier.StartMs < FrequentIntervalMs
+        && transaction.TimeMs - last.StartMs < 2 * FrequentIntervalMs;
+
+    public static bool IsRoutine(StateTransaction transaction, Assignment item, InstanceState state) =>
+        state is InstanceState.Pending or InstanceState.Starting or InstanceState.Healthy or InstanceState.Stopped
+        && IsRoutine(transaction, item);
+
     /// <summary>
     /// Initializes the schedule of an instance that was just assigned to a node. The instance waits for its next scheduled time,
     /// unless an execution on its previous node was interrupted and must be repeated.

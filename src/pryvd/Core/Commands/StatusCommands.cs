@@ -173,6 +173,11 @@ internal static class StatusCommands
         }
 
         transaction.Put(Tables.InstanceStatuses, status);
+        if (ScheduledRuns.IsRoutine(transaction, assignment, state))
+        {
+            return;
+        }
+
         transaction.Emit(
             "instance.status",
             InstanceTransactionExtensions.Subject(status.Instance),

@@ -33,6 +33,9 @@ public sealed record ClusterTime(
 
     public static readonly TimeSpan LeapConfirmationTime = TimeSpan.FromHours(1);
 
+    /// <summary>An unconfirmed jump of up to this length may be an outage, so new certificates are made to last beyond it.</summary>
+    public static readonly TimeSpan MaxOutage = TimeSpan.FromDays(365);
+
     /// <summary>
     /// The earliest plausible cluster time. An earlier cluster time, which can come from a machine without a clock battery, is
     /// corrected immediately.

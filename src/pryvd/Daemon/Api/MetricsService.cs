@@ -15,8 +15,10 @@ namespace Pryvd.Api;
 /// </summary>
 internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
 {
-    /// <summary>Maximum number of nodes that one call queries.</summary>
-    private const int MaxNodes = 100;
+    private const int MaxParallelQueries = 100;
+
+    /// <summary>Nodes that have not been asked after this time are listed as missing.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
@@ -31,8 +33,13 @@ internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
 
         var session = host.RequireSession();
         var nodes = NodesFor(request.Subject, session.Store.Read().State);
-        var replies = await Task.WhenAll(
-            nodes.Select((node, position) => QueryAsync(session, node, position < MaxNodes, request, context))
+        var (replies, deadline) = (new GetFiguresReply?[nodes.Count], Hosting.Deadline.In(CallTimeout));
+        await Parallel.ForAsync(
+            0,
+            nodes.Count,
+            new ParallelOptions { MaxDegreeOfParallelism = MaxParallelQueries },
+            async (position, _) =>
+                replies[position] = await QueryAsync(session, nodes[position], !deadline.IsExpired, request, context)
         );
         var sum = MetricMerger.Merge(
             [.. replies.OfType<GetFiguresReply>().Append(new GetFiguresReply())],

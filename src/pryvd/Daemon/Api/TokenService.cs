@@ -68,6 +68,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     {
         var session = host.RequireSession();
         RequestIds.Ensure(request, session.Store.Applied);
+        session.TokensOfLeapAfter = session.Time.IsSkewed ? session.TokensOfLeapAfter ?? session.Store.Applied : null;
         var token = Derive(session, request.RequestId);
         var envelope = RequestIds.Envelope(request.RequestId, actor, "token create");
         envelope.CreateToken = new CreateToken

@@ -43,8 +43,8 @@ public static class PinnedAuthority
                 Verdict = PeerVerdict.Expired,
                 Reason =
                     $"The peer's certificate {check.Serial} expired at {certificate.NotAfter.ToUniversalTime():u} and "
-                    + $"this node's time is {now:u}. If the cluster was switched off for weeks, it renews its certificates an hour "
-                    + "after it has started; join then. Set the clocks of both nodes if they are wrong, or join through another node.",
+                    + $"this node's time is {now:u}. If the cluster was switched off for weeks, it renews its certificates within a "
+                    + "minute after it has started; join then. Set the clocks of both nodes if they are wrong, or join through another node.",
             }
             : check;
 }

@@ -58,7 +58,13 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var token = ParseToken(request.Token);
         var csr = ReadRequest(request.CertificateRequest);
         var state = session.Store.Read().State;
-        RequireUsable(state, token, request.Node?.Name ?? "", csr, session.Time.NowMs);
+        RequireUsable(
+            state,
+            token,
+            request.Node?.Name ?? "",
+            csr,
+            ExpiryTimeOf(session, state.Tokens.GetValueOrDefault(token.Id))
+        );
         var record = request.Node ?? throw Errors.Invalid("The request does not specify a node.");
         RequireCompatible(record);
         var known = state.Nodes.FindActive(record.Name);
@@ -79,7 +85,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var issued = authority.Issue(
             request.CertificateRequest.ToByteArray(),
             new CertifiedName(session.Identity.Cluster.ClusterId, record.Id),
-            ClusterAuthority.DefaultValidity,
+            ValidityOf(session.Time),
             session.Time.Now
         );
         record.Certificate = LocalNodeInfo.CertificateOf(issued);
@@ -103,6 +109,14 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         );
         return Answer(session, reply.Node);
     }
+
+    /// <summary>After days without power, the cluster time stays in the past for an hour, but the older tokens have expired.</summary>
+    private static long ExpiryTimeOf(MemberSession session, Token? token) =>
+        session.Time.NowMs + (token?.Created > session.TokensOfLeapAfter ? 0 : (long)session.Time.IgnoredLeap.TotalMilliseconds);
+
+    /// <summary>A joining machine checks certificates against its own clock, which has not missed an outage.</summary>
+    private static TimeSpan ValidityOf(ClusterClock time) =>
+        ClusterAuthority.DefaultValidity + (time.IgnoredLeap < Health.ClusterTime.MaxOutage ? time.IgnoredLeap : TimeSpan.Zero);
 
     /// <summary>The command compares only with the cluster version, which stays low until a newer feature is used.</summary>
     internal static void RequireCompatible(NodeRecord record)
@@ -152,7 +166,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var issued = authority.Issue(
             request.CertificateRequest.ToByteArray(),
             new CertifiedName(session.Identity.Cluster.ClusterId, request.NodeId),
-            ClusterAuthority.DefaultValidity,
+            ValidityOf(session.Time),
             session.Time.Now
         );
         var envelope = RequestIds.Envelope("", actor, "renewal");

@@ -16,6 +16,9 @@ internal sealed class CertificateRenewer(NodeHost host, ClusterSession session, 
 
     private readonly AsyncLock _lock = new();
 
+    // One renewal is enough: if it does not help, this node's clock is wrong.
+    private bool _hasRenewedForOutage;
+
     public PeriodicTask Periodic => new("certificate renewal", CheckInterval, _ => RenewIfDueAsync());
 
     /// <summary>Does nothing until renewal is due. A failed renewal is retried on the next call.</summary>
@@ -23,7 +26,12 @@ internal sealed class CertificateRenewer(NodeHost host, ClusterSession session, 
     {
         using var lockScope = await _lock.AcquireAsync();
         var now = session.Time.Now;
-        if (!session.Identity.IsRenewalDue(now))
+        var clock = host.Clock.GetUtcNow();
+        var hasExpiredInOutage =
+            !_hasRenewedForOutage
+            && clock - now < Health.ClusterTime.MaxOutage
+            && session.Identity.Certificate.NotAfter.ToUniversalTime() < clock;
+        if (!session.Identity.IsRenewalDue(now) && !hasExpiredInOutage)
         {
             return;
         }
@@ -31,6 +39,7 @@ internal sealed class CertificateRenewer(NodeHost host, ClusterSession session, 
         try
         {
             await RenewAsync();
+            _hasRenewedForOutage |= hasExpiredInOutage;
         }
         catch (Exception failure) when (failure is RpcException or IdentityException)
         {

@@ -18,7 +18,9 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
     {
         try
         {
-            return Read(new MetricSource(host, host.Session, counts, statsd));
+            var source = new MetricSource(host, host.Session, counts, statsd);
+            counts.RetainOnly(name => source.Session is null || source.State.Running.Components.ContainsKey(name));
+            return Read(source);
         }
         catch (StoreException)
         {

@@ -41,6 +41,9 @@ public sealed class ClusterClock
     /// <summary>Whether the cluster time differs widely from the nodes' clocks and has not been corrected yet.</summary>
     public bool IsSkewed => _time.ApartSince is not null;
 
+    /// <summary>How far this node's clock is ahead while the cluster time ignores a jump of the clocks. Otherwise zero.</summary>
+    public TimeSpan IgnoredLeap => TimeSpan.FromMilliseconds(IsSkewed ? Math.Max(0, WallMs - NowMs) : 0);
+
     /// <summary>
     /// If the cluster time is known to be far in the future, the time to which it must be set back. Otherwise null.
     /// </summary>

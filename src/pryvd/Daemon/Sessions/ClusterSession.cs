@@ -18,6 +18,9 @@ public abstract class ClusterSession : IAsyncDisposable
 {
     private static readonly TimeSpan AddressTimeout = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The join tokens after this index were created during the current <see cref="ClusterClock.IgnoredLeap"/>.</summary>
+    internal LogIndex? TokensOfLeapAfter { get; set; }
+
     /// <summary>Creates the session.</summary>
     /// <param name="hasLog">Whether the node also stores the log entries, as members do.</param>
     private protected ClusterSession(SessionContext context, StateStore store, bool hasLog)

@@ -88,7 +88,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
                 engine.Delete($"/networks/{name}");
             }
 
-            var found = requested.Range.Length > 0 ? WithRange(requested, component) : Find() ?? Create();
+            var found = requested.Range.Length > 0 ? WithRange(requested, component) : Find() ?? Create(requested.Mtu);
             var range = RangeOf(found);
             BridgeAddress.Pin(range.Gateway);
             var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1;
@@ -175,7 +175,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             .First(address => !requested.Addresses.Values.Contains(address));
         try
         {
-            engine.Post("/networks/create", CreateBody(IpamConfig(requested.Range, gateway)));
+            engine.Post("/networks/create", CreateBody(IpamConfig(requested.Range, gateway), requested.Mtu));
             return Find()!.Value;
         }
         catch (EngineException) when (FindOverlapping(requested.Range) is { } other)
@@ -252,7 +252,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     /// Engines allow fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
     /// the network with a part of that subnet. Later networks take the other parts, because docker has only 30 subnets.
     /// </summary>
-    private JsonElement Create()
+    private JsonElement Create(int requestedMtu)
     {
         for (var tries = 1; ; tries++)
         {
@@ -260,7 +260,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             var gateway = TextOf(BinaryPrimitives.ReadUInt32BigEndian(subnet.BaseAddress.GetAddressBytes()) + 1);
             try
             {
-                engine.Post("/networks/create", CreateBody(IpamConfig($"{subnet}", gateway), block));
+                engine.Post("/networks/create", CreateBody(IpamConfig($"{subnet}", gateway), requestedMtu, block));
                 return Find()!.Value;
             }
             catch (EngineException) when (tries < MaxAttempts)
@@ -301,7 +301,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    private byte[] CreateBody(JsonObject? range, IPNetwork? block = null)
+    private byte[] CreateBody(JsonObject? range, int requestedMtu = 0, IPNetwork? block = null)
     {
         var labels = new JsonObject { [ContainerRequests.Label] = guard };
         if (block is not null)
@@ -335,7 +335,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             options["com.docker.network.bridge.name"] = bridge;
         }
 
-        if (range is not null && NetworkMtu.FindReduced(engine) is { } mtu)
+        if (range is not null && NetworkMtu.Choose(engine, requestedMtu) is { } mtu)
         {
             options[NetworkMtu.Option] = mtu.ToString(CultureInfo.InvariantCulture);
         }

@@ -13,8 +13,12 @@ internal static class NetworkMtu
 
     private const int EthernetMtu = 1_500;
 
+    /// <summary>Returns the requested MTU or a reduced one of the node, whichever is lower. Null if there is neither.</summary>
+    public static int? Choose(Engine engine, int requested) =>
+        new[] { requested > 0 ? requested : null, FindReduced(engine) }.Min();
+
     /// <summary>Returns the MTU of docker's default bridge or of a default route, whichever is lower. Null if neither is reduced.</summary>
-    public static int? FindReduced(Engine engine) =>
+    private static int? FindReduced(Engine engine) =>
         DefaultRouteInterfaces(File.ReadLines("/proc/net/route"))
             .Select(name => $"/sys/class/net/{name}/mtu")
             .Where(File.Exists)

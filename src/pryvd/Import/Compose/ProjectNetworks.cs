@@ -1,3 +1,4 @@
+using System.Globalization;
 using Pryvd.Model.Components;
 using Pryvd.Model.Schema;
 
@@ -78,6 +79,18 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
     public IReadOnlyList<string> SharedNetworksOf(Service service) =>
         members.Contains(service) ? [.. NamesOf(service).Select(SharedNameOf).OfType<string>().Distinct()] : [];
 
+    /// <summary>Returns the lowest MTU of the service's networks, or null if none has one.</summary>
+    public int? MtuOf(Service service) => members.Contains(service) ? NamesOf(service).Min(MtuOf) : null;
+
+    private int? MtuOf(string network) =>
+        int.TryParse(MtuTextOf(network), CultureInfo.InvariantCulture, out var mtu)
+        && mtu is >= SpecLimits.MinMtu and <= SpecLimits.MaxMtu
+            ? mtu
+            : null;
+
+    private string? MtuTextOf(string network) =>
+        networks.Child(network).Child("driver_opts").Text("com.docker.network.driver.mtu");
+
     private string? SharedNameOf(string network)
     {
         var definition = networks.Child(network);
@@ -142,11 +155,11 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             {
                 reason = "uses IPv6, but the instance's network does not. The containers are reachable at the node's addresses";
             }
-            else if (definition.Child("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
+            else if (MtuTextOf(name) is { } mtu && MtuOf(name) is null)
             {
                 reason =
-                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but pryvd uses the MTU of each node's default route, or "
-                    + "that of the engine if it is lower ('mtu' in /etc/docker/daemon.json)";
+                    $"has an MTU of {Model.Clip.To(mtu, 16)}, which is left out; write a number "
+                    + $"from {SpecLimits.MinMtu} to {SpecLimits.MaxMtu}";
             }
 
             if (reason.Length > 0)

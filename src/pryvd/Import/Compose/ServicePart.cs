@@ -42,6 +42,11 @@ internal sealed class ServicePart(
         After();
         Network();
         component.Add("address", networks.AddressOf(service));
+        if (networks.MtuOf(service) is { } mtu)
+        {
+            component.Add("mtu", mtu);
+        }
+
         if (networks.SharedNetworksOf(service) is { Count: > 0 } shared)
         {
             component.Add("networks", shared);

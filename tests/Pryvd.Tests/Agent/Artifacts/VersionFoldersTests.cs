@@ -48,7 +48,7 @@ public sealed class VersionFoldersTests : IDisposable
         Need([], []);
         CleanUp(VersionRetention.None);
         CleanUp(VersionRetention.None);
-        Assert.Empty(Directory.GetFileSystemEntries($"{Paths.Versions}/core"));
+        Assert.Empty(Directory.GetFileSystemEntries(Paths.Versions));
     }
 
     [Fact]

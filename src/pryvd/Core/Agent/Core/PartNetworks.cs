@@ -58,6 +58,7 @@ internal static class PartNetworks
                 .ToDictionary(process => process.Name, process => process.Part.Name),
             Addresses = addresses.ToDictionary(item => item.Key, item => item.Value.Address),
             Range = addresses.Values.FirstOrDefault()?.Network ?? "",
+            Mtu = spec.Parts.Select(part => part.Mtu).Where(mtu => mtu > 0).DefaultIfEmpty().Min(),
         };
     }
 

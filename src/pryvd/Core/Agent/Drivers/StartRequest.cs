@@ -162,6 +162,9 @@ public sealed record ContainerNetwork(
 
     public string Range { get; init; } = "";
 
+    /// <inheritdoc cref="ProcessSpec.Mtu"/>
+    public int Mtu { get; init; }
+
     /// <summary>Maps each additional container of another part to that part, whose names also lead to it.</summary>
     public IReadOnlyDictionary<string, string> Copies { get; init; } = new Dictionary<string, string>();
 }

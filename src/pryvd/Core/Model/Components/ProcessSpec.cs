@@ -87,6 +87,9 @@ public abstract record ProcessSpec
     /// </summary>
     public string Address { get; init; } = "";
 
+    /// <summary>The largest MTU of the instance's network, or 0 to leave it to the node.</summary>
+    public int Mtu { get; init; }
+
     /// <summary>Extra host names by which the instance's other services can reach this container.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 

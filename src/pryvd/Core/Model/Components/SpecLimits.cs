@@ -38,6 +38,10 @@ public static class SpecLimits
 
     public const int Parts = 64;
 
+    public const int MinMtu = 576;
+
+    public const int MaxMtu = 9_216;
+
     /// <summary>Maximum number of processes per service in one instance.</summary>
     public const int PartCount = 50;
 

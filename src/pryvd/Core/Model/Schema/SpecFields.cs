@@ -665,6 +665,16 @@ internal static class SpecFields
                 since: 4
             )
             .Add(
+                "mtu",
+                Codecs.Number(SpecLimits.MinMtu, SpecLimits.MaxMtu),
+                s => s.Mtu,
+                (s, mtu) => s with { Mtu = mtu },
+                "for a container: the MTU of the network of the instance. The lowest value of all parts applies, unless the "
+                    + "node's is lower. A change takes effect when all containers of the instance have stopped",
+                "that of the node",
+                scope: KeyScope.Part
+            )
+            .Add(
                 "stays_in",
                 Codecs.Text("datacenter, group or a tag key"),
                 s => s.StaysIn,

@@ -108,6 +108,17 @@ internal sealed class VersionFolders(AgentPaths paths)
                 DirectoryTree.Delete(trashPath);
             }
         }
+
+        lock (_gate)
+        {
+            foreach (var component in Folders(paths.Versions).Except(_acquired.Select(folder => Path.GetDirectoryName(folder)!)))
+            {
+                if (!Directory.EnumerateFileSystemEntries(component).Any())
+                {
+                    Directory.Delete(component);
+                }
+            }
+        }
     }
 
     /// <summary>Renames an expired folder, so that its slow deletion does not block the original name.</summary>

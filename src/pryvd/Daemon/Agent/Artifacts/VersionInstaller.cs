@@ -24,6 +24,8 @@ internal sealed class VersionInstaller(
     NodeImages? images = null
 )
 {
+    private const int MaxPrepareLogs = 100;
+
     private const int MaxPrepareOutput = 1 << 20;
 
     private readonly Lock _tidying = new();
@@ -231,7 +233,12 @@ internal sealed class VersionInstaller(
     {
         var environment = StartRequestBuilder.EnvironmentOfPrepare(key, spec, self, configuration);
         environment.TryAdd("HOME", folder);
-        Directory.CreateDirectory($"{self.Paths.Logs}/{key.Component}");
+        var earlier = Directory.CreateDirectory($"{self.Paths.Logs}/{key.Component}").GetFiles("prepare-*.log");
+        foreach (var file in earlier.OrderByDescending(file => file.LastWriteTimeUtc).Skip(MaxPrepareLogs))
+        {
+            file.Delete();
+        }
+
         for (var number = 1; number <= spec.Prepare.Count; number++)
         {
             var step = spec.Prepare[number - 1];

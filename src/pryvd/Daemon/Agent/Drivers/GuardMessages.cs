@@ -74,6 +74,7 @@ internal static class GuardMessages
             Names = { network.Names.ToDictionary() },
             Addresses = { network.Addresses.ToDictionary() },
             Range = network.Range,
+            Mtu = network.Mtu,
             Copies = { network.Copies.ToDictionary() },
             Ports =
             {

@@ -6,8 +6,8 @@ namespace Pryvd.Agent.HostInfo;
 internal sealed class InstanceCounts
 {
     /// <summary>
-    /// The maximum number of components in a cluster. Counters of deleted components are never removed, so all counters are reset
-    /// when this number is reached.
+    /// The maximum number of components in a cluster. If nobody collects the metrics, the counters of deleted components stay, so
+    /// all counters are reset when this number is reached.
     /// </summary>
     private const int MaxComponents = 1_000;
 
@@ -19,6 +19,14 @@ internal sealed class InstanceCounts
     {
         var count = GetOrAdd(component);
         Interlocked.Increment(ref passed ? ref count.Passed : ref count.Failed);
+    }
+
+    public void RetainOnly(Func<string, bool> exists)
+    {
+        foreach (var component in _counts.Keys.Where(name => !exists(name)))
+        {
+            _counts.TryRemove(component, out _);
+        }
     }
 
     public IReadOnlyList<(string Component, long Starts, long Passed, long Failed)> Read() =>

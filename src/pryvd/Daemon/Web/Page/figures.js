@@ -69,7 +69,8 @@ export async function showCharts(subject, host, signal) {
     if (span === choice.value) {
       const pictures = chartsOf(subject, reply, marksOf(subject, events));
       charts.replaceChildren(...pictures);
-      note.textContent = pictures.length > 0 ? '' : subject.startsWith('node/') && reply.missing.length > 0 ? 'The node is not responding, so its metrics are unavailable.' : 'No metrics yet.';
+      const incomplete = reply.missing.length > 0 ? `${reply.missing.length} of the nodes did not answer, so these metrics may be incomplete.` : '';
+      note.textContent = pictures.length > 0 ? incomplete : subject.startsWith('node/') && reply.missing.length > 0 ? 'The node is not responding, so its metrics are unavailable.' : 'No metrics yet.';
       box.hidden = false;
     }
   };
