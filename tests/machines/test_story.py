@@ -18,11 +18,12 @@ from collections.abc import Callable
 from on_machines import OnMachines, seconds_since
 from story import manual
 from story.customer import INTERVAL, longest_outage
-from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
+from story.previews import Previews
+from story.stage import REPOSITORY, Outcome, Stage, set_version, timestamp, until
 from story.team import Team
 
 STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
-         "dropped_table", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
+         "dropped_table", "previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
@@ -55,6 +56,7 @@ class Story(OnMachines):
             self.laptop = self.stage.laptop
             self.team = Team(self.stage, self)
             self.unplugged: list[str] = []
+            self.running_previews: Previews | None = None
             try:
                 violations = [text for name in ["first_day", *self.steps] for text in self.play(getattr(self, name))]
                 self.assertFalse(violations, "\n".join(violations))
@@ -80,7 +82,9 @@ class Story(OnMachines):
         self.laptop.pryvd(*manual.CREATE, "--yes")
         self.laptop.pryvd(*manual.ENABLE_HTTPS, *self.stage.authority_options, "--yes")
         self.laptop.folder = self.stage.project
-        self.laptop.pryvd(*manual.FIRST_DEPLOY, "--yes")
+        output = self.apply(manual.APPLY if "upgrade" in self.steps else manual.FIRST_DEPLOY)
+        if "upgrade" not in self.steps:
+            self.assertLessEqual(len(output.splitlines()), 25, output)
         self.laptop.pryvd(*manual.SET_UP_BACKUPS, REPOSITORY)
         self.stage.wait_until_served()
         self.stage.customer.start()
@@ -190,6 +194,14 @@ class Story(OnMachines):
         self.laptop.pryvd(*manual.RESTORE_AT, datetime.datetime.fromtimestamp(before).strftime("%F %T"), "--yes")
         return Allowed(failures_for=ARCHIVE_DELAY + 2 * RESTART, lost_between=(before, dropped))
 
+    def previews(self) -> Allowed:
+        """Three pull requests are built and deployed while production is. They run until a machine has been lost."""
+        set_version(self.stage.project / "app/web.py", "3")
+        self.running_previews = Previews(self.stage, self)
+        self.running_previews.deploy_beside(self.apply)
+        self.assertEqual({"3"}, {answer["version"] for answer in self.stage.wait_until_served()})
+        return Allowed()
+
     def pulled_plug(self) -> Allowed:
         """Switches the previous machine on again, and the next one off. That is the primary's, unless it has had its turn."""
         for machine in self.stage.machines:
@@ -204,6 +216,10 @@ class Story(OnMachines):
         self.stage.provider.pull_the_plug(machine)
         self.stage.wait_until_served()
         self.assertFalse([alert for alert in self.laptop.json("status")["alerts"] if alert["data_loss"]])
+        if self.running_previews:
+            self.running_previews.check()
+            self.running_previews.delete()
+            self.running_previews = None
         return Allowed(failures_for=RESTART)
 
     def replacement(self) -> Allowed:

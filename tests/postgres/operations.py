@@ -2,7 +2,9 @@
 
 import os
 import re
+import tarfile
 import time
+from pathlib import Path
 
 from faults import dropping, has_no_follower
 from lab import attempt, until
@@ -19,6 +21,18 @@ def create(shop: Shop) -> None:
 def create_plain(shop: Shop) -> None:
     assert "x-pryvd: { replicas: 3 }" in shop.apply()
     assert "to the service db" in attempt(*shop.any.command("component", "switchover", "shop/0")).stderr
+
+
+def create_with_wrapper(shop: Shop) -> None:
+    """The image has an entry point of its own, whose setting must reach the server."""
+    script = Path("wrap.sh")
+    script.write_text('#!/bin/sh\nexec docker-entrypoint.sh "$@" -c cluster_name=wrapped\n')
+    script.chmod(0o755)
+    with tarfile.open("image.tar", "a") as image:
+        image.add(script, "usr/local/bin/wrap.sh")
+    shop.any.import_image("localhost/wrapped:1", "image.tar", "ENV PG_MAJOR=15", f"ENV PGDATA={shop.values['volume']}", 'ENTRYPOINT ["wrap.sh"]')
+    shop.apply(image="localhost/wrapped:1", line=LINE)
+    assert shop.query("show cluster_name") == [("wrapped",)]
 
 
 def only_database(shop: Shop) -> None:
@@ -101,4 +115,4 @@ def upgrade(shop: Shop) -> None:
 
 
 DEFAULT = [create_plain, add_line, switchover, change_setting, restart, drain, undo_deletion, remove_line]
-ALL = [*DEFAULT, create, only_database, refuse_without_follower, upgrade]
+ALL = [*DEFAULT, create, create_with_wrapper, only_database, refuse_without_follower, upgrade]

@@ -114,6 +114,46 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal((true, false), (Directory.Exists($"/proc/{original}"), Directory.Exists($"/proc/{clone}")));
     }
 
+    [LabFact("mkfs.ext4")]
+    public async Task A_namespace_that_fills_the_disk_is_stopped_until_there_is_space_and_production_keeps_running()
+    {
+        const string Staging = "_staging_db";
+        var disk = Own(new LabDisk(1_024));
+        await Nodes.FormAsync([new Habitat { Disk = disk.Mount }]);
+        (await Nodes[0].Cli("namespace", "create", "staging", "--unconfined")).Ok();
+        var file = Nodes[0].PathOf("db.yaml");
+        await File.WriteAllTextAsync(
+            file,
+            """
+            component: db
+            command: [sh, -c, 'echo $$ >id; while sleep 0.1; do [ ! -e fill ] || head -c 2M /dev/zero >>fill; done']
+            update: { healthy_for: 0s }
+            """
+        );
+        (await Nodes[0].Cli("component", "apply", file, "--yes")).Ok();
+        (await Nodes[0].Cli("component", "apply", file, "--yes", "--namespace", "staging")).Ok();
+        string HomeOf(string name) => $"{Nodes[0].DataDir}/homes/{name}/0";
+        string ProcessOf(string name) => $"/proc/{File.ReadAllText($"{HomeOf(name)}/id").Trim()}";
+        var (production, staging) = (ProcessOf("db"), ProcessOf(Staging));
+
+        disk.LeaveMegabytes(300);
+        await File.WriteAllTextAsync($"{HomeOf(Staging)}/fill", "");
+
+        await Until.Holds(
+            "staging says why it is down",
+            async () => (await ShowAsync(Staging)).Instances[0].Detail.Contains("namespaces and clones are stopped", StringComparison.Ordinal),
+            Timeout
+        );
+        Assert.False(Directory.Exists(staging));
+        Assert.InRange(new DriveInfo(disk.Mount).AvailableFreeSpace >> 20, 64, 256);
+
+        File.Delete($"{HomeOf(Staging)}/fill");
+
+        await Until.Holds("staging runs again", async () => (await ShowAsync(Staging)).Instances[0].State == "healthy", Timeout);
+        Assert.Equal(production, ProcessOf("db"));
+        Assert.True(Directory.Exists(production));
+    }
+
     [Databases.DatabaseFact]
     public async Task A_migration_is_rehearsed_on_the_data_of_a_busy_PostgreSQL()
     {

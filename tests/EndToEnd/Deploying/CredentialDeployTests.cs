@@ -38,7 +38,7 @@ public sealed class CredentialDeployTests(ITestOutputHelper output) : NetworkTes
     {
         await SetUpAsync();
         await ExpectAsync($"component apply {Write("shop", "shop", "v1")} --yes", 0, "(?s)healthy.*sent 1 of 1 layers");
-        await ExpectAsync($"component apply {Write("shop", "shop", "v2")} --yes", 0, "all instances are healthy");
+        await ExpectAsync($"component apply {Write("shop", "shop", "v2")} --yes", 0, "all services are healthy");
         await ExpectAsync("logs shop", 0, "web v2");
         await ExpectAsync("component rollback shop --yes", 0, "all instances are healthy");
         await ExpectAsync("var get DB_PASSWORD --scope component/shop --reveal", 0, "s3cret-of-shop");

@@ -33,7 +33,17 @@ public sealed class LocalBuildsTests : IDisposable
         Assert.Equal(!isSent, run.Error.ToString().Contains("replaced the image shop-base", StringComparison.Ordinal));
     }
 
-    private async Task<(CliRun Run, List<string> Images)> PlanAsync(string services, string afterBuild)
+    [Fact]
+    public async Task Without_a_terminal_a_new_project_asks_for_yes_before_it_is_built()
+    {
+        var (run, _) = await PlanAsync("web: { build: . }", afterBuild: "true", verb: "apply");
+
+        Assert.Equal(Pryvd.Cli.ExitCode.WrongUsage, run.ExitCode);
+        Assert.Contains("add --yes", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(_folder.In(""), "tag-*"));
+    }
+
+    private async Task<(CliRun Run, List<string> Images)> PlanAsync(string services, string afterBuild, string verb = "plan")
     {
         var engine = $$"""
             #!/bin/sh
@@ -57,7 +67,7 @@ public sealed class LocalBuildsTests : IDisposable
             Image = new ArtifactContent { ImageId = request.ImageId },
         });
         var run = new CliRun(daemon) { Environment = { ["PATH"] = _folder.In("") } };
-        await run.ExecuteAsync(["component", "plan", _folder.In("compose.yaml")]);
+        await run.ExecuteAsync(["component", verb, _folder.In("compose.yaml")]);
         return (run, [.. daemon.RequestsOf<FindImageRequest>().Select(request => request.ImageId).Where(id => id.Length > 0)]);
     }
 }

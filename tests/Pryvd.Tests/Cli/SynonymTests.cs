@@ -6,7 +6,7 @@ namespace Pryvd.Tests.Cli;
 public sealed class SynonymTests
 {
     [Theory]
-    [InlineData("ps", "component list")]
+    [InlineData("up -d --build -f a.yaml", "up a.yaml")]
     [InlineData("ls", "component list")]
     [InlineData("apply -f core.yaml", "component apply core.yaml")]
     [InlineData("apply -f a.yaml -f b.yaml --yes", "component apply a.yaml b.yaml --yes")]
@@ -24,7 +24,7 @@ public sealed class SynonymTests
     [InlineData("component logs core -f", "logs core -f")]
     [InlineData("var rm a", "var delete a")]
     [InlineData("var unset a --scope node/n1", "var delete a --scope node/n1")]
-    [InlineData("-o json ps", "-o json component list")]
+    [InlineData("-o json ls", "-o json component list")]
     [InlineData("--socket=/s node ls", "--socket=/s node list")]
     [InlineData("get nodes", "node list")]
     [InlineData("describe node n1", "node show n1")]

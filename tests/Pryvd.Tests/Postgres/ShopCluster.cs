@@ -53,6 +53,9 @@ internal sealed class ShopCluster
 
     private long TimeMs => Make.StartMs + (long)_now.TotalMilliseconds;
 
+    /// <summary>The configuration of every image in a file.</summary>
+    public Pryv.V1.ImageConfig? Image { get; set; }
+
     public ComponentSpec Read(string yaml, string space = "")
     {
         var file = new Pryv.V1.ComponentFile
@@ -69,6 +72,7 @@ internal sealed class ShopCluster
                 Sha256 = hash,
                 Size = 1,
                 ImageId = $"sha256:{hash}",
+                Config = Image,
             };
         }
 

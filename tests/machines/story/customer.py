@@ -73,6 +73,17 @@ class Customer:
         """Returns the shop's version and its list of orders, as one machine serves them."""
         return self._pool.submit(self._request, [address], "GET", None).result()
 
+    def certificate(self, address: str) -> bytes:
+        """Returns the certificate that one machine presents for the shop."""
+        def fetch() -> bytes:
+            try:
+                with socket.create_connection((address, 443), ANSWER_TIMEOUT) as connection, self._tls.wrap_socket(connection, server_hostname=HOST_NAME) as secured:
+                    return secured.getpeercert(binary_form=True)
+            except OSError as failure:
+                raise RequestFailed(f"{address}: {failure}") from failure
+
+        return self._pool.submit(fetch).result()
+
     def _keep_ordering(self) -> None:
         while not self._stop.wait(INTERVAL):
             self._orders.append(self._pool.submit(self._order, len(self._orders)))

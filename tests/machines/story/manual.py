@@ -18,23 +18,36 @@ def command(page: str, containing: str, without: str | None = None) -> tuple[str
     blocks = re.findall(r"^```sh\n(.*?)^```", (DOCS / page).read_text(), re.M | re.S)
     for line in "".join(blocks).splitlines():
         words = shlex.split(line, comments=True) if line.startswith("pryvd ") else []
-        if containing in " ".join(words):
+        if f" {containing}" in " ".join(words):
             if without is not None and words.pop() != without:
                 raise LookupError(f"docs/{page}: the story expects '{line}' to end with '{without}'")
             return tuple(words[1:])
     raise LookupError(f"docs/{page} has no command with '{containing}'")
 
 
+def job_steps(page: str) -> list[str]:
+    """Returns the shell commands of the CI job on the page."""
+    steps = re.findall(r"^ +- run: (pryvd .*)", (DOCS / page).read_text(), re.M)
+    if not steps:
+        raise LookupError(f"docs/{page} has no CI job")
+    return steps
+
+
 CREATE = command("tutorial.md", "cluster create")
 ENABLE_HTTPS = command("tutorial.md", "https enable")
-FIRST_DEPLOY = command("tutorial.md", "component apply")
+FIRST_DEPLOY = command("tutorial.md", "up")
+# The previous release has no 'up'.
+APPLY = command("guides/deploying.md", "component apply")
 SET_UP_BACKUPS = command("tutorial.md", "backup setup", without="/mnt/nas/backups")
 UPGRADE = command("guides/upgrading.md", "cluster upgrade")
-DEPLOY = command("guides/deploying.md", "component apply")
+DEPLOY = command("guides/deploying.md", "up")
 REHEARSE = command("guides/deploying.md", "--rehearse")
 REBOOT = command("guides/machines.md", "--reboot")
 CREATE_STAGING = command("guides/staging.md", "namespace create")
-DEPLOY_STAGING = command("guides/staging.md", "component apply")
+DEPLOY_STAGING = command("guides/staging.md", "up")
+GRANT_PREVIEWS = command("guides/staging.md", "access grant")
+SHARE_PASSWORD = command("guides/staging.md", "var generate")
+PREVIEW_JOB = job_steps("guides/staging.md")
 GRANT = command("guides/access.md", "access grant ci")
 AUDIT = command("guides/access.md", "audit --who ci")
 REVOKE = command("guides/access.md", "access revoke ci")

@@ -8,6 +8,7 @@ from story import exceptions
 
 HOST_NAME = "shop.example.com"
 STAGING_HOST_NAME = "shop.staging.example.com"
+PREVIEW_HOST_NAMES = {name: f"shop.{name}.example.com" for name in ("pr-17", "pr-18", "pr-19")}
 
 # prepare.sh creates the tree for these two variables.
 ENGINE = os.environ.get("ENGINE") or "podman"
@@ -33,7 +34,8 @@ class Provider:
         data = machine.root.parent / "data"
         subprocess.run(["cp", "-a", machine.root / "var/lib", data], check=True)
         subprocess.run(["mount", "--bind", data, machine.root / "var/lib"], check=True)
-        machine.write("/etc/hosts", lab.HOSTS + "".join(f"{address} {HOST_NAME} {STAGING_HOST_NAME}\n" for address in self.addresses))
+        names = " ".join([HOST_NAME, STAGING_HOST_NAME, *PREVIEW_HOST_NAMES.values()])
+        machine.write("/etc/hosts", lab.HOSTS + "".join(f"{address} {names}\n" for address in self.addresses))
         machine.write("/root/.ssh/authorized_keys", self._ssh_key)
         machine.write("/etc/containers/containers.conf", exceptions.MACHINE_ENGINE)
         machine.write("/etc/containers/registries.conf.d/offline.conf", exceptions.MACHINE_REGISTRIES)

@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import datetime
 import functools
+import pathlib
 import re
 import shutil
 import subprocess
@@ -44,6 +45,11 @@ class Outcome:
 
 def timestamp(text: str) -> float:
     return datetime.datetime.fromisoformat(text).timestamp()
+
+
+def set_version(web: pathlib.Path, version: str) -> None:
+    """Changes the version with which the shop's web.py answers."""
+    web.write_text(re.sub(r'^VERSION = .*', f'VERSION = "{version}"', web.read_text(), flags=re.M))
 
 
 class Stage:

@@ -17,6 +17,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>How long to wait for a node to report the effect of a change that does not restart the instance.</summary>
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
 
+    /// <summary>Whether a compose project gets the full plan and the progress of each instance, as a component file does.</summary>
+    public bool IsVerbose { get; init; } = true;
+
     private string Namespace =>
         previous is not null && NamespaceName.IsQualified(previous.Component)
             ? NamespaceName.OfComponent(previous.Component)
@@ -31,8 +34,10 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     public async Task Run(bool yes, bool isDetached, long? ifVersion)
     {
         var plan = await Plan();
+        var report = await ShortReportAsync(plan);
         if (!yes)
         {
+            Show(Describe(plan.Components, plan, report));
             await Confirm(plan);
         }
 
@@ -41,17 +46,12 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         var reply = await Apply(plan, ifVersion, change);
         if (yes)
         {
-            Show(
-                ComponentFormatter
-                    .Lines(reply.Components)
-                    .Concat(files.Secrets.Lines)
-                    .Concat(ComponentFormatter.Steps(plan))
-                    .Concat(ComponentFormatter.Notes(plan))
-            );
+            Show(Describe(reply.Components, plan, report));
         }
 
         var wait = new HealthyWait(call)
         {
+            ByService = report is not null,
             MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
             New = reply
                 .Components.Where(diff => diff.Change == "new")
@@ -64,7 +64,17 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
         Show(reply.DeletedSecrets.Select(key => $"- secret {key} of {files.Secrets.Component}"));
-        call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator));
+        if (report is not null && isRunning)
+        {
+            await report.PrintServicesAsync();
+        }
+
+        call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator, isProject: report is not null));
+        if (report is not null && isRunning)
+        {
+            await report.PrintUrlsAsync(found[0]);
+        }
+
         foreach (
             var component in call.Output.IsJson
                 ? []
@@ -110,9 +120,26 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             : files.Secrets.RemoveResolvedWaits(plan);
     }
 
+    /// <summary>Returns null unless a compose project is applied alone.</summary>
+    private async Task<ProjectReport?> ShortReportAsync(PlanComponentsReply plan)
+    {
+        if (IsVerbose || call.Output.IsJson || files.Files.Count != 1 || files.Secrets.Project is not { } project)
+        {
+            return null;
+        }
+
+        var report = new ProjectReport(call, files.Secrets.Component, project);
+        await report.PrepareAsync(plan);
+        return report;
+    }
+
+    private IEnumerable<string> Describe(IEnumerable<ComponentDiff> changes, PlanComponentsReply plan, ProjectReport? report) =>
+        report is null
+            ? [.. ComponentFormatter.Lines(changes), .. files.Secrets.Lines, .. ComponentFormatter.Steps(plan), .. ComponentFormatter.Notes(plan)]
+            : [.. report.Changes(changes), .. files.Secrets.Lines, .. report.Notes(plan)];
+
     private async Task Confirm(PlanComponentsReply plan)
     {
-        Show(ComponentFormatter.Lines(plan).Concat(files.Secrets.Lines));
         if (ComponentFormatter.Changes(plan) || plan.ReturnsData || files.Secrets.Values.Count > 0)
         {
             await Question.Confirm(call, yes: false, "The cluster will make these changes.");
@@ -172,20 +199,21 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         ApplyComponentsReply reply,
         bool isDetached,
         bool isRunning,
-        SortedDictionary<string, string> paused
+        SortedDictionary<string, string> paused,
+        bool isProject
     )
     {
         var changed = reply.Components.Count(diff => diff.Change != "unchanged");
-        var what =
-            $"{reply.Components.Count} {(reply.Components.Count == 1 ? "component" : "components")} applied, {changed} changed";
+        var (noun, members, list) = isProject ? ("project", "services", "ps") : ("component", "instances", "component list");
+        var what = $"{reply.Components.Count} {noun}{(reply.Components.Count == 1 ? "" : "s")} applied, {changed} changed";
         if (isDetached)
         {
-            return $"{what}. See 'pryvd component list'.";
+            return $"{what}. See 'pryvd {list}'.";
         }
 
         if (paused.Count == 0)
         {
-            return $"{what}{(isRunning ? "; all instances are healthy" : "")}.";
+            return $"{what}{(isRunning ? $"; all {members} are healthy" : "")}.";
         }
 
         return Visible.Sanitize($"{what}. {string.Join(" ", paused.Values.Select(Sentence.WithPeriod))}");

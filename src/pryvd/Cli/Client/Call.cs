@@ -109,7 +109,7 @@ internal sealed class Call : IDisposable
     public bool IsOutsideDefaultNamespace => Namespace is not (null or NamespaceName.Default);
 
     /// <summary>The scope of a variable if the command has no --scope.</summary>
-    public string DefaultScope => NamespaceArguments.DefaultScope(Namespace);
+    public string DefaultScope => NamespaceArguments.DefaultScope(SelectedNamespace ?? Namespace);
 
     /// <summary>Returns the full name of a component, an instance or a part.</summary>
     public string Qualify(string name) => NamespaceArguments.Name(Namespace, name);

@@ -29,8 +29,9 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// first as its main file.</param>
     /// <param name="isPulled">Whether to check the registries for newer images.</param>
     /// <param name="isBuilt">Whether to build the images of the services that have the key 'build'.</param>
+    /// <param name="needsYes">Whether any change will be refused, because it cannot be confirmed.</param>
     /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
-    public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled, bool isBuilt)
+    public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled, bool isBuilt, bool needsYes = false)
     {
         var sources = new List<(string Path, string Yaml)>();
         foreach (var path in paths)
@@ -54,6 +55,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         {
             IsPulled = isPulled,
             Builds = isBuilt ? project.Builds : [],
+            NeedsYes = needsYes,
+            IsChange = secrets.Values.Count > 0 || secrets.Project is { Existing.Versions: [] },
             BuildFolder = ResolvePath(first.Path, "."),
         };
         var loaded = await FromSources(

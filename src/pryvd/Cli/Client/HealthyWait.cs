@@ -35,6 +35,11 @@ internal sealed class HealthyWait(Call call)
     /// <summary>Begins each error message, to say that the change itself succeeded.</summary>
     public string Done { get; init; } = "The change was applied";
 
+    /// <summary>Whether the progress of a project is shown by service, instead of by instance.</summary>
+    public bool ByService { get; init; }
+
+    private ServiceProgress Services => field ??= new ServiceProgress(call, _lines);
+
     private readonly InstanceLines _lines = new(call);
     private readonly BlockedInstances _blocked = new(call);
     private readonly StuckInstances _stuck = new(call.Terminal.Clock);
@@ -92,6 +97,11 @@ internal sealed class HealthyWait(Call call)
             throw await rollback.ReportAsync(failed);
         }
 
+        if (ByService && found is [var project])
+        {
+            await Services.FinishAsync(project);
+        }
+
         return found;
     }
 
@@ -138,7 +148,15 @@ internal sealed class HealthyWait(Call call)
 
     private async Task<bool> IsOver(List<Component> components)
     {
-        _lines.Show(components.SelectMany(component => component.Instances));
+        if (ByService && components is [var project])
+        {
+            await Services.ShowAsync(project);
+        }
+        else
+        {
+            _lines.Show(components.SelectMany(component => component.Instances));
+        }
+
         var isUpdating = IsUpdating(components);
         var missing = components
             .Where(component => !AwaitingOperator.ContainsKey(component.Name))
@@ -211,7 +229,7 @@ internal sealed class HealthyWait(Call call)
     private void ReportConfirming(bool isConfirming)
     {
         _confirmNoticeDeadline = isConfirming ? _confirmNoticeDeadline ?? Deadline.In(NoticeDelay) : null;
-        if (_confirmNoticeDeadline is { IsExpired: true } && _reported.Add(""))
+        if (!ByService && _confirmNoticeDeadline is { IsExpired: true } && _reported.Add(""))
         {
             _lines.Leave();
             Report.Note(call.Terminal, "all instances are healthy; waiting to confirm that they stay healthy.");

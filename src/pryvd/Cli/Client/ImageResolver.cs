@@ -29,6 +29,12 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     /// <summary>The folder of the compose file that describes the builds.</summary>
     public string BuildFolder { get; init; } = "";
 
+    /// <summary>Whether a change cannot be confirmed. The command then fails as soon as a change is certain.</summary>
+    public bool NeedsYes { get; init; }
+
+    /// <summary>Whether the cluster would change whatever the builds produce. Otherwise only a build can tell.</summary>
+    public bool IsChange { get; init; }
+
     /// <summary>Whether this machine may use a different container engine than the node that the CLI is connected to.</summary>
     private bool HasOwnEngine =>
         call.Daemon.Host is not null || _engineVariables.Any(name => !string.IsNullOrEmpty(call.Terminal.Environment(name)));
@@ -37,6 +43,7 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     {
         if (_built is null && Builds.Count > 0)
         {
+            await Question.Confirm(call, yes: !(NeedsYes && IsChange), "The project would be built and deployed.");
             _built = new LocalBuilds(call, RequireEngine(Builds[0].Image), BuildFolder);
             await _built.RunAsync(Builds, await ArchitectureAsync());
         }
@@ -45,7 +52,7 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
         var key = built?.Id ?? name;
         if (!_resolved.TryGetValue(key, out var content))
         {
-            content = built is null ? await FindAsync(name) : await new ImageUpload(call, RequireEngine(name)).SendAsync(built);
+            content = built is null ? await FindAsync(name) : await new ImageUpload(call, RequireEngine(name)) { NeedsYes = NeedsYes }.SendAsync(built);
             _resolved[key] = content;
         }
 

@@ -18,6 +18,9 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
     /// <summary>Timeout for the node to read or write a whole image.</summary>
     private static readonly TimeSpan _nodeTimeout = TimeSpan.FromMinutes(15);
 
+    /// <summary>Whether a change cannot be confirmed, so that sending an image would be in vain.</summary>
+    public bool NeedsYes { get; init; }
+
     /// <summary>Uploads the image and returns the description of the artifact under which the cluster stores it.</summary>
     public async Task<ArtifactContent> SendAsync(LocalImage image)
     {
@@ -57,6 +60,7 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
 
     private async Task<ArtifactContent> SendLayersAsync(string name, SavedImage saved, IList<string> missing, string folder)
     {
+        await Question.Confirm(call, yes: !NeedsYes, $"The new image {name} would be deployed.");
         var request = new PutImageRequest { Config = ByteString.CopyFrom(saved.Config) };
         var path = Path.Combine(folder, "layer.gz");
         var total = missing.Sum(digest => saved.Layers[digest].Length);

@@ -82,11 +82,14 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     )
     {
         var (file, folder) = path == "-" ? ("standard input", ".") : (path, Path.GetDirectoryName(Path.GetFullPath(path))!);
+        var space = await FindNamespaceAsync(call);
         var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others) with
         {
             IsTakenOver = running is not null,
             IsApplied = true,
             IsInNamespace = call.IsOutsideDefaultNamespace,
+            Domain = space?.Domain ?? "",
+            NamespaceVariables = [.. space?.Variables ?? []],
         };
         if (
             running is not null
@@ -140,6 +143,18 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
                 + $"--preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the "
                 + "file .env beside the compose file (NAME= for an empty value)"
         );
+    }
+
+    /// <summary>Returns null for default, and for a namespace that does not exist, which the plan reports.</summary>
+    private static async Task<Pryv.V1.NamespaceInfo?> FindNamespaceAsync(Call call)
+    {
+        if (!call.IsOutsideDefaultNamespace)
+        {
+            return null;
+        }
+
+        var reply = await call.Read(options => call.Daemon.Namespaces.ListNamespacesAsync(new(), options));
+        return reply.Namespaces.FirstOrDefault(space => space.Name == call.Namespace);
     }
 
     private static ComponentSpec SpecOf(ComponentFiles files)

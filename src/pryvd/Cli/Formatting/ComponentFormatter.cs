@@ -186,7 +186,10 @@ internal static class ComponentFormatter
             .Decisions.Select(item =>
                 $"  {item.Action} {item.Instance}{(item.Node == "" ? "" : $" on {item.Node}")}: {item.Reason}"
             )
-            .Concat(plan.Waits.Select(item => $"  {item.Instance} waits: {item.Reason}"));
+            .Concat(Waits(plan));
+
+    public static IEnumerable<string> Waits(PlanComponentsReply plan) =>
+        plan.Waits.Select(item => $"  {item.Instance} waits: {item.Reason}");
 
     public static bool Changes(PlanComponentsReply plan) =>
         plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");

@@ -20,11 +20,12 @@ internal sealed class InstanceLines(Call call)
     /// <summary>Prints the instances whose state has changed.</summary>
     /// <param name="instances">All watched instances. A previously shown instance that is now missing is shown as
     /// removed.</param>
-    public void Show(IEnumerable<Instance> instances)
+    public void Show(IEnumerable<Instance> instances) =>
+        Show(instances.Where(instance => instance.Node != "").ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal));
+
+    /// <param name="lines">The current line of everything that is watched, by name.</param>
+    public void Show(Dictionary<string, string> lines)
     {
-        var lines = instances
-            .Where(instance => instance.Node != "")
-            .ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal);
         _lines.Keys.Except(lines.Keys).ToList().ForEach(removed => lines[removed] = $"{removed}  removed");
         var changed = lines
             .Where(line => _lines.GetValueOrDefault(line.Key) != line.Value)

@@ -64,6 +64,24 @@ internal sealed class TextTable(params string[] headings)
         }
     }
 
+    /// <summary>Splits a text into lines at spaces. A word that is longer than the width gets a line of its own.</summary>
+    public static IEnumerable<string> Wrap(string text, int width)
+    {
+        var line = "";
+        foreach (var word in text.Split(' '))
+        {
+            if (line.Length > 0 && WidthOf(line) + 1 + WidthOf(word) > width)
+            {
+                yield return line;
+                line = "";
+            }
+
+            line = line.Length == 0 ? word : $"{line} {word}";
+        }
+
+        yield return line;
+    }
+
     /// <summary>The number of terminal columns that a text takes. ASCII text avoids loading the Unicode width tables.</summary>
     private static int WidthOf(string text) => Ascii.IsValid(text) ? text.Length : text.GetCellWidth();
 
@@ -134,20 +152,7 @@ internal sealed class TextTable(params string[] headings)
         var wrapped = new TextTable(headings);
         foreach (var row in _rows)
         {
-            var name = row[0];
-            var line = "";
-            foreach (var word in row[1].Split(' '))
-            {
-                if (line.Length > 0 && WidthOf(line) + 1 + WidthOf(word) > width)
-                {
-                    wrapped._rows.Add([name, line]);
-                    (name, line) = ("", "");
-                }
-
-                line = line.Length == 0 ? word : $"{line} {word}";
-            }
-
-            wrapped._rows.Add([name, line]);
+            wrapped._rows.AddRange(Wrap(row[1], width).Select((line, number) => new[] { number == 0 ? row[0] : "", line }));
         }
 
         return wrapped;
@@ -209,8 +214,7 @@ internal sealed class TextTable(params string[] headings)
             or "data_lost"
             or "fenced"
             or "unknown" => new Style(Color.Red),
-            "commissioning"
-            or "draining"
+            "degraded" or "commissioning" or "draining"
             or "maintenance"
             or "decommissioning"
             or "joining"

@@ -10,8 +10,9 @@ internal static class RootHelp
     private static readonly (string Title, string[] Names)[] _groups =
     [
         ("Begin", ["dev", "cluster", "init", "join", "leave", "token", "access"]),
+        ("Every day", ["up", "ps", "logs", "exec", "port-forward"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "audit", "job"]),
-        ("Workloads", ["component", "namespace", "route", "https", "network", "traffic", "user", "logs", "exec", "port-forward"]),
+        ("Workloads", ["component", "namespace", "route", "https", "network", "traffic", "user"]),
         ("Set", ["var", "notify"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
         ("Daemon and CLI", ["context", "run", "guard", "check-config", "completion", "version"]),

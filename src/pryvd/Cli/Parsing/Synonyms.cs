@@ -13,7 +13,7 @@ internal static class Synonyms
     private static readonly (string Typed, string Meant, string? WithArgument)[] Translations =
     [
         ("-v", "version", null),
-        ("ls|ps", "component list", "component show"),
+        ("ls", "component list", "component show"),
         ("apply|deploy|create", "component apply", null),
         ("plan|diff", "component plan", null),
         ("scale", "component scale", null),
@@ -143,7 +143,7 @@ internal static class Synonyms
             "set 'image:' or 'artifact:' in the component file; 'pryvd component apply FILE' uploads it to the cluster"
         ),
         ("compose|stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
-        ("up|down", "'pryvd component apply FILE' starts the components in a file, 'pryvd component delete core' removes one"),
+        ("down", "'pryvd component stop shop' stops a project, and 'pryvd component delete shop' removes it"),
         ("operator", "'pryvd raft peers' lists the voters, 'pryvd snapshot save' saves a snapshot of the cluster's state"),
         (
             "snapshots",
@@ -163,6 +163,9 @@ internal static class Synonyms
 
     /// <summary>These flags are dropped, because pryvd takes files as positional arguments.</summary>
     private static readonly string[] FileFlags = ["-f", "--filename", "--file"];
+
+    /// <summary>These flags of 'docker compose up' are dropped, because pryvd always builds and never stays attached.</summary>
+    private static readonly string[] ComposeUpFlags = ["-d", "--build", "--wait"];
 
     private static readonly string[] GlobalFlags = ["-o", "--output", "--socket", "--context", "--namespace", "--timeout"];
 
@@ -213,6 +216,10 @@ internal static class Synonyms
         if (words is ["exec", ..])
         {
             words = [.. ExecArguments.Separate(words)];
+        }
+        else if (words is ["up", ..])
+        {
+            words = [.. words.Where(word => !FileFlags.Contains(word) && !ComposeUpFlags.Contains(word))];
         }
         else if (words is ["component", "apply" or "plan" or "import", ..])
         {

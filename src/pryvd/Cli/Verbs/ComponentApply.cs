@@ -8,7 +8,38 @@ internal static class ComponentApply
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var files = ComponentArguments.Files();
+        var verb = new Verb(
+            "apply",
+            "Apply component files to the cluster; if one is rejected, none is applied",
+            "pryvd component apply core.yaml registry.yaml",
+            "pryvd component apply core.yaml --yes --timeout 2m",
+            "pryvd component apply compose.yaml",
+            "pryvd component apply shop.yaml --rehearse",
+            "pryvd component apply wiki.yaml --pull"
+        );
+        return Complete(verb, globals, ComponentArguments.Files());
+    }
+
+    public static Verb Up(GlobalOptions globals)
+    {
+        var verb = new Verb(
+            "up",
+            "Build and deploy the compose project in this folder, as 'component apply' does",
+            "pryvd up",
+            "pryvd up --namespace staging --yes",
+            "pryvd up compose.yaml compose.prod.yaml"
+        );
+        var files = new Argument<string[]>("FILE")
+        {
+            Description = "A compose file and its override files (COMPOSE_FILE) [default: the file that compose would find]",
+            Arity = ArgumentArity.ZeroOrMore,
+            
+        };
+        return Complete(verb, globals, files);
+    }
+
+    private static Verb Complete(Verb verb, GlobalOptions globals, Argument<string[]> files)
+    {
         var ifVersion = Flags.IfVersion();
         ifVersion.Description = "Apply a single component only if it has this version; 0 means that it must not exist";
         var detach = ComponentArguments.Detach();
@@ -23,30 +54,16 @@ internal static class ComponentApply
         };
         var rehearsal = new RehearsalOptions();
         var yes = Flags.Yes();
-        return new Verb(
-            "apply",
-            "Apply component files to the cluster; if one is rejected, none is applied",
-            "pryvd component apply core.yaml registry.yaml",
-            "pryvd component apply core.yaml --yes --timeout 2m",
-            "pryvd component apply compose.yaml",
-            "pryvd component apply shop.yaml --rehearse",
-            "pryvd component apply wiki.yaml --pull"
-        )
-        {
-            files,
-            ifVersion,
-            pull,
-            noBuild,
-            withoutData,
-            rehearsal.Rehearse,
-            rehearsal.Keep,
-            rehearsal.NoIsolation,
-            detach,
-            yes,
-        }.WithAction(globals, async call =>
+        var verbose = new Option<bool>("--verbose") { Description = "Show every setting and decision for a compose project, and the progress of each instance" };
+        verb.Add(files);
+        Option[] options = [ifVersion, pull, noBuild, withoutData, rehearsal.Rehearse, rehearsal.Keep, rehearsal.NoIsolation, detach, verbose, yes];
+        Array.ForEach(options, verb.Add);
+        return verb.WithAction(globals, async call =>
         {
             var rehearse = rehearsal.Read(call);
-            var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull), isBuilt: !call.Value(noBuild));
+            var paths = call.Optional(files!) is [_, ..] named ? named : ComposeFolder.FindFiles(Directory.GetCurrentDirectory(), call.Terminal.Environment);
+            var needsYes = rehearse is null && !call.Value(yes) && !call.Terminal.CanPrompt;
+            var loaded = await ComponentFiles.Read(call, paths, call.Value(pull), isBuilt: !call.Value(noBuild), needsYes);
             if (loaded.Secrets.Project is { } project)
             {
                 await project.ConfirmAsync(call, call.Value(yes), call.Value(withoutData));
@@ -58,7 +75,7 @@ internal static class ComponentApply
                 return;
             }
 
-            await new ApplyFlow(call, loaded).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
+            await new ApplyFlow(call, loaded) { IsVerbose = call.Value(verbose) }.Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
         });
     }
 }

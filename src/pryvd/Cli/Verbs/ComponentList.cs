@@ -66,7 +66,7 @@ internal static class ComponentList
         });
     }
 
-    private static JsonObject ToJson(ListComponentsReply reply) =>
+    public static JsonObject ToJson(ListComponentsReply reply) =>
         new()
         {
             ["components"] = JsonText.Array(reply.Components, ComponentJson.Component),

@@ -5,11 +5,15 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
+using HostPattern = Pryvd.Model.Components.HostPattern;
+using RouteSpec = Pryvd.Model.Components.RouteSpec;
 
 namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentShow
 {
+    private const int MaxTextWidth = 100;
+
     public static Verb Create(GlobalOptions globals)
     {
         var target = ComponentArguments.Target();
@@ -26,23 +30,9 @@ internal static class ComponentShow
             stale,
         }.WithAction(globals, async call =>
         {
-            var name = await TargetNames.WithoutServiceAsync(call, call.Value(target), call.Mode(stale));
-            var request = new GetComponentRequest
-            {
-                Name = name.Split('/')[0],
-                Mode = call.Mode(stale),
-                Parts = true,
-            };
-            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
-            var component =
-                reply is { Info.Stale: false } && reply.Component.Instances.Any(instance => instance.Role != "")
-                    ? await WithPositions(call, reply.Component)
-                    : reply.Component;
-            if (name != request.Name)
-            {
-                KeepOnly(component, name);
-            }
-
+            var reply = await ReadAsync(call, call.Value(target), call.Mode(stale));
+            var component = reply.Component;
+            await PrintSummaryAsync(call, reply);
             var metrics = await CurrentMetrics.Read(call);
             var table = new TextTable(
                 "INSTANCE",
@@ -80,14 +70,8 @@ internal static class ComponentShow
                 ]);
             }
 
-            var json = new JsonObject
-            {
-                ["component"] = ComponentJson.Component(component),
-                ["info"] = JsonViews.Info(reply.Info),
-                ["figures"] = metrics.Json(component.Instances),
-            };
             call.Output.Print(
-                json,
+() => ToJson(reply, metrics),
                 table,
                 $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances."
             );
@@ -99,14 +83,63 @@ internal static class ComponentShow
             await PartLines.Print(call, component);
             PrintRuns(call, component);
             PrintStandbys(call, component);
-            foreach (var line in call.Output.IsJson ? [] : reply.MachineLoss)
-            {
-                call.Terminal.Out.WriteLine(Visible.Sanitize(line));
-            }
-
             await LastOutput.Print(call, component.Instances.FirstOrDefault(ComponentFormatter.HasExited));
             call.Output.Age(reply.Info);
         });
+    }
+
+    /// <summary>Reads a component with the states of its parts. If the target is an instance, the others are left out.</summary>
+    public static async Task<GetComponentReply> ReadAsync(Call call, string target, ReadMode mode)
+    {
+        var name = await TargetNames.WithoutServiceAsync(call, target, mode);
+        var request = new GetComponentRequest { Name = name.Split('/')[0], Mode = mode, Parts = true };
+        var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
+        if (reply is { Info.Stale: false } && reply.Component.Instances.Any(instance => instance.Role != ""))
+        {
+            reply.Component = await WithPositions(call, reply.Component);
+        }
+
+        if (name != request.Name)
+        {
+            KeepOnly(reply.Component, name);
+        }
+
+        return reply;
+    }
+
+    public static JsonObject ToJson(GetComponentReply reply, CurrentMetrics metrics) =>
+        new()
+        {
+            ["component"] = ComponentJson.Component(reply.Component),
+            ["info"] = JsonViews.Info(reply.Info),
+            ["figures"] = metrics.Json(reply.Component.Instances),
+        };
+
+    /// <summary>Prints whether the sites serve, and what the loss of a machine would cost.</summary>
+    private static async Task PrintSummaryAsync(Call call, GetComponentReply reply)
+    {
+        if (call.Output.IsJson)
+        {
+            return;
+        }
+
+        var sites = ServiceStatus.SitesOf(reply.Component).Where(site => !HostPattern.IsPattern(site.Host)).ToList();
+        var routes = sites.Count == 0 ? [] : (await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options))).Routes;
+        var lines = sites.Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host))).Concat(reply.MachineLoss).ToList();
+        var width = call.Terminal.OutIsTerminal ? Math.Min(call.Terminal.Width, MaxTextWidth) : MaxTextWidth;
+        foreach (var line in lines.SelectMany(text => TextTable.Wrap(Visible.Sanitize(text), width)).Concat(lines.Count > 0 ? [""] : []))
+        {
+            call.Terminal.Out.WriteLine(line);
+        }
+    }
+
+    private static string Describe(RouteSpec site, Route? route)
+    {
+        var targets = site.Path == "" ? route?.Targets : route?.Paths.FirstOrDefault(path => path.Path == site.Path)?.Targets;
+        var nodes = targets?.Select(item => item.Node).Distinct().Order(StringComparer.Ordinal).ToList() ?? [];
+        return nodes.Count > 0
+            ? $"{ServiceStatus.UrlOf(site)} is served from {string.Join(", ", nodes)}."
+            : $"{ServiceStatus.UrlOf(site)} is down: nothing healthy is behind it.";
     }
 
     /// <summary>Prints the standby copies of the instances' data, to which the instances can fail over.</summary>

@@ -60,5 +60,6 @@ internal static class NamespaceList
             ["expires"] = space.ExpiresMs > 0 ? Times.Rfc3339(space.ExpiresMs) : null,
             ["components"] = JsonText.Array(space.Components, name => (JsonNode)name),
             ["deleted_components"] = JsonText.Array(space.DeletedComponents, name => (JsonNode)name),
+            ["variables"] = JsonText.Array(space.Variables, key => (JsonNode)key),
         };
 }

@@ -25,6 +25,7 @@ internal static class NamespaceShow
                 ("expires", space.ExpiresMs > 0 ? call.Output.Time(space.ExpiresMs) : ""),
                 ("components", string.Join(", ", space.Components)),
                 ("restorable", string.Join(", ", space.DeletedComponents)),
+                ("variables", string.Join(", ", space.Variables)),
             ];
             var lines = rows.Where(row => row.Value.Length > 0).Select(row => $"{row.Label, -12}{row.Value}");
             call.Output.Print(NamespaceList.ToJson(space), [.. lines]);

@@ -31,10 +31,9 @@ public static class CommandVersions
             command.CommandCase switch
             {
                 Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) =>
-                    Math.Max(needs, IsNamespace(write.Scope) ? FeatureVersions.Namespaces : SettingRule.SinceOf(write.Key))
+                    Math.Max(needs, IsNamespace(write.Scope) ? SinceOfScope(write.Scope) : SettingRule.SinceOf(write.Key))
                 ),
-                Case.DeleteVars when command.DeleteVars.Deletes.Any(delete => IsNamespace(delete.Scope)) =>
-                    FeatureVersions.Namespaces,
+                Case.DeleteVars => command.DeleteVars.Deletes.Aggregate(First, (needs, delete) => Math.Max(needs, IsNamespace(delete.Scope) ? SinceOfScope(delete.Scope) : First)),
                 Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) =>
                     Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))
                 ),
@@ -67,6 +66,9 @@ public static class CommandVersions
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
 
     private static bool IsNamespace(string scope) => scope.StartsWith("namespace/", StringComparison.Ordinal);
+
+    private static uint SinceOfScope(string ofNamespace) =>
+        ofNamespace.EndsWith('*') ? FeatureVersions.SharedVariables : FeatureVersions.Namespaces;
 
     /// <summary>Returns a node that does not support the version, or null if all do.</summary>
     public static Node? FindNodeBehind(ClusterState state, uint version) =>

@@ -162,6 +162,7 @@ internal static class Deletions
             Purge(transaction, transaction.State.Running.Deleted[part.Name]);
         }
 
+        ForgetBackups(transaction, deleted.Name);
         ProjectVariables.DeleteIfPurged(transaction, original ?? deleted.Name);
         NamespaceCommands.DeleteVariablesIfPurged(transaction, NamespaceName.OfComponent(deleted.Name));
         transaction
@@ -169,5 +170,20 @@ internal static class Deletions
             .ToList()
             .ForEach(home => transaction.Remove(Tables.OrphanedHomes, home));
         transaction.Emit("component.purged", ComponentCommands.Subject(deleted.Name), "", "");
+    }
+
+    /// <summary>
+    /// The next owner of a name in a namespace has no backup yet. A restore test would otherwise start a clone with the previous
+    /// owner's data.
+    /// </summary>
+    private static void ForgetBackups(StateTransaction transaction, string component)
+    {
+        if (transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.PurgedBackupRecords } && NamespaceName.IsQualified(component))
+        {
+            foreach (var record in transaction.State.Backups.Where(item => item.Key.Split('/').Contains(component)))
+            {
+                transaction.Remove(Tables.Backups, record);
+            }
+        }
     }
 }

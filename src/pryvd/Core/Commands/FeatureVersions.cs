@@ -66,8 +66,11 @@ public static class FeatureVersions
     public const uint ClonesWithSeveralDatabases = 7;
     public const uint ForgottenNodeNames = 7;
     public const uint NamespaceLogins = 7;
+    public const uint PostgresWrappers = 7;
+    public const uint PurgedBackupRecords = 7;
     public const uint PurgedVariableHistory = 7;
     public const uint QuietFrequentRuns = 7;
     public const uint RestoredVersions = 7;
     public const uint ScheduledParts = 7;
+    public const uint SharedVariables = 7;
 }

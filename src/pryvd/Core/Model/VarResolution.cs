@@ -51,9 +51,25 @@ public static class VarResolution
             .Select(scope => vars.Find(new VarName(scope, key)))
             .FirstOrDefault(item => item is not null);
 
+    /// <summary>Returns the keys of the variables that a namespace has or shares with others.</summary>
+    public static IReadOnlyList<string> KeysOfNamespace(VarTable vars, string space) =>
+        space == NamespaceName.Default
+            ? []
+            : [.. ScopesOfNamespace(space).SelectMany(vars.InScope).Select(item => item.Name.Key).Distinct().Order(StringComparer.Ordinal)];
+
+    /// <summary>Returns the scope of the namespace, and then the patterns that match it, the longest first.</summary>
+    private static IEnumerable<VarScope> ScopesOfNamespace(string space)
+    {
+        yield return VarScope.ForNamespace(space);
+        for (var length = space.Length; length >= 0; length--)
+        {
+            yield return VarScope.ForNamespace($"{space[..length]}*");
+        }
+    }
+
     private static VarScope[] ScopesOf(string node, string group, string component) =>
         NamespaceName.IsQualified(component)
-            ? [VarScope.ForComponent(component), VarScope.ForNamespace(NamespaceName.OfComponent(component))]
+            ? [VarScope.ForComponent(component), .. ScopesOfNamespace(NamespaceName.OfComponent(component))]
             : [VarScope.ForComponent(component), VarScope.ForNode(node), VarScope.ForGroup(group), VarScope.Cluster];
 
     private static IEnumerable<ExtraVar> InPrecedenceOrder(

@@ -5,6 +5,9 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
 {
     public static readonly VarScope Cluster = new(VarScopeKind.Cluster, "");
 
+    /// <summary>Whether the scope is shared by all namespaces whose names start alike, as <c>namespace/pr-*</c> is.</summary>
+    public bool IsPattern => Kind == VarScopeKind.Namespace && Name.EndsWith('*');
+
     public static VarScope ForGroup(string name) => new(VarScopeKind.Group, name);
 
     public static VarScope ForNode(string name) => new(VarScopeKind.Node, name);
@@ -29,7 +32,7 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
         }
 
         scope = new VarScope(kind, text[(slash + 1)..]);
-        return Names.IsName(scope.Name);
+        return Names.IsName(scope.Name) || (scope.IsPattern && Namespaces.NamespaceName.IsPattern(scope.Name));
     }
 
     public int CompareTo(VarScope other)

@@ -98,7 +98,7 @@ internal static class AccessRules
             ["Vars/DeleteVar"] = Deploy.On<DeleteVarRequest>((may, r) => may.Variables(r.Scope, operate: true)),
             ["Vars/RollbackVar"] = Deploy.On<RollbackVarRequest>((may, r) => may.Variables(r.Scope, operate: true)),
 
-            ["Events/WatchEvents"] = View.Where<Pryv.V1.Event>((sees, r) => sees.Subject(r.Subject)),
+            ["Events/WatchEvents"] = View.Where<Pryv.V1.Event>((sees, r) => sees.Event(r.Subject, r.Index)),
             ["Figures/GetFigures"] = View.Trim<GetFiguresReply>(ReplyFilters.Metrics),
             ["Routes/ListRoutes"] = View.Trim<ListRoutesReply>(ReplyFilters.Routes),
             ["Routes/WatchRoutes"] = View.Trim<ListRoutesReply>(ReplyFilters.Routes),

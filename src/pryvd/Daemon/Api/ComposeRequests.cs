@@ -4,6 +4,7 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Images;
 using Pryvd.Commands;
 using Pryvd.Model;
+using Pryvd.Model.Namespaces;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Specs;
@@ -31,6 +32,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
 
         var source = request.Compose;
         var name = RequestNames.Component(request.Namespace, source.Name);
+        var space = NamespaceName.OfComponent(name);
         var stored = await projects.ValuesAsync(
             state.Vars.InScope(VarScope.ForComponent(name)),
             actor,
@@ -44,6 +46,9 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         var environment = ComposeEnvironment.FromTexts(source.Name, source.Files) with
         {
             IsApplied = true,
+            IsInNamespace = space != NamespaceName.Default,
+            Domain = state.Settings.Namespaces.GetValueOrDefault(space)?.Domain ?? "",
+            NamespaceVariables = VarResolution.KeysOfNamespace(state.Vars, space),
             Folder = record.Folder,
             Machine = record.Machine,
             Architecture = NodeImages.Architecture,

@@ -108,6 +108,7 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
             Components = { components },
             DeletedComponents = { NamespaceCommands.WithData(state, name).Except(components) },
             Deleted = space.Version == 0 && name != NamespaceName.Default,
+            Variables = { VarResolution.KeysOfNamespace(state.Vars, name) },
         };
     }
 

@@ -2,6 +2,7 @@ using Pryv.Internal.V1;
 using Pryvd.Guard.Containers.Shells;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
 
 namespace Pryvd.Guard.Containers;
@@ -58,7 +59,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
             RemovePrevious(ContainerRequests.InstanceOf(request));
             Volumes.Create(request.Volumes);
             _id = engine
-                .Post($"/containers/create?name={name}", ContainerRequests.Json(request, guard, marker, shared, network, name))
+                .Post($"/containers/create?name={name}", ContainerRequests.Json(WithProcessLimit(request), guard, marker, shared, network, name))
                 .GetProperty("Id")
                 .GetString();
             return isWanted()
@@ -167,5 +168,17 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
         Remove();
         _id = null;
+    }
+
+    /// <summary>
+    /// Docker has no default limit, so a namespace could use up the processes of production. podman applies its own default,
+    /// and fails on an explicit limit if the kernel cannot enforce it.
+    /// </summary>
+    private GuardContainerOrder WithProcessLimit(GuardContainerOrder request)
+    {
+        const int PodmanDefault = 2_048;
+        return request.Tasks == 0 && NamespaceName.IsQualified(request.Order.Component) && !engine.IsPodman()
+            ? new GuardContainerOrder(request) { Tasks = PodmanDefault }
+            : request;
     }
 }

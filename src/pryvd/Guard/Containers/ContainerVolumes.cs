@@ -95,7 +95,7 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     {
         if (
             volume.Options.Values.Any(text => text.Contains(EscapedComma, StringComparison.Ordinal))
-            && engine.Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true
+            && engine.IsPodman()
         )
         {
             throw new EngineException(

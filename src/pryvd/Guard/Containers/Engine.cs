@@ -21,6 +21,9 @@ internal sealed class Engine(string path)
 
     public string Path => path;
 
+    /// <exception cref="EngineException">The engine does not answer.</exception>
+    public bool IsPodman() => Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true;
+
     /// <summary>Returns null if the resource does not exist.</summary>
     /// <exception cref="EngineException">The engine rejected the request, or there is no engine.</exception>
     /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>

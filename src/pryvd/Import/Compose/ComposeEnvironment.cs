@@ -71,6 +71,12 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>Whether the project is applied to a namespace other than default, where free port numbers are not public.</summary>
     public bool IsInNamespace { get; init; }
 
+    /// <summary>The domain below which the project's namespace moves its host names, or empty.</summary>
+    public string Domain { get; init; } = "";
+
+    /// <summary>The keys of the namespace's variables. They stand in for variables that neither the caller nor .env sets.</summary>
+    public IReadOnlyCollection<string> NamespaceVariables { get; init; } = [];
+
     /// <summary>
     /// Whether the caller builds the images. False when a running compose project is migrated, because its existing images are
     /// reused.

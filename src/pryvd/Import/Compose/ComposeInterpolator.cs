@@ -44,7 +44,7 @@ internal sealed partial class ComposeInterpolator
             ',',
             StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
         );
-        Main = CreateContext(
+        var local = CreateContext(
             new FileContext(
                 "",
                 name => _outside(name) ?? ProjectNameVariable(name),
@@ -53,6 +53,7 @@ internal sealed partial class ComposeInterpolator
             "",
             files.Length > 0 ? files : [DefaultFile]
         );
+        Main = local with { PublicValueOf = name => local.PublicValueOf(name) ?? NamespaceVariable(name) };
     }
 
     /// <summary>The variables and base folder for the project's main compose file and its override files.</summary>
@@ -313,6 +314,9 @@ internal sealed partial class ComposeInterpolator
 
     [GeneratedRegex("[^A-Za-z0-9_]+", RegexOptions.CultureInvariant)]
     private static partial Regex Separators();
+
+    private string? NamespaceVariable(string name) =>
+        _environment.NamespaceVariables.Contains(name) ? Variable(ClusterVariables.Prefix + name) : null;
 
     private string? PublicCallerValue(string name) =>
         _outside(name) is { } value ? _secrets.Seal(name, value, $"printenv {name}") : null;

@@ -12,6 +12,22 @@ public static partial class ComposeProject
     /// <param name="environment">Provides the variables and files that the compose file references.</param>
     public static ImportedProject Import(string file, string yaml, ComposeEnvironment environment)
     {
+        // The host name is known only after a conversion, so a file that asks for it is converted twice.
+        var needsHost = false;
+        string? Observe(string name)
+        {
+            needsHost |= SiteVariables.Includes(name);
+            return environment.Variable(name);
+        }
+
+        var project = Convert(file, yaml, environment with { Variable = Observe });
+        return needsHost && SiteVariables.FindHost(project.Yaml, environment.Domain) is { } host
+            ? Convert(file, yaml, environment with { Variable = name => environment.Variable(name) ?? SiteVariables.ValueOf(name, host) })
+            : project;
+    }
+
+    private static ImportedProject Convert(string file, string yaml, ComposeEnvironment environment)
+    {
         var notes = new ImportNotes(file, PartAdvice.For);
         var interpolator = new ComposeInterpolator(environment, notes, notesEachSecret: false);
         var (document, read, fault) = ComposeFile.Open(file, yaml, interpolator, environment);

@@ -15,7 +15,7 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
     private const int MaxExtendsDepth = 32;
     private const int MaxIncludes = 256;
 
-    private static readonly string[] DefaultFileNames =
+    public static readonly string[] DefaultFileNames =
     [
         "compose.yaml",
         "compose.yml",

@@ -3,13 +3,13 @@ using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Says for each service of a project with a database what the loss of its machine costs.</summary>
+/// <summary>Says for each service of a project what the loss of its machine costs.</summary>
 public static class MachineLoss
 {
     public static IEnumerable<string> Describe(Settings settings, ComponentSpec spec)
     {
         var parts = spec.WithAllParts().Parts;
-        if (spec.Cloned is not null || spec.Kind != MemberKind.Main || spec.IsReplicated || !parts.Any(IsDatabase))
+        if (spec.Cloned is not null || spec.Kind != MemberKind.Main || spec.IsReplicated || !(spec.Count == 1 || parts.Any(IsDatabase)))
         {
             yield break;
         }

@@ -10,6 +10,10 @@ public static partial class PostgresImage
 {
     private const int MinReplicatedMajor = 14;
     private const string DataVariable = "PGDATA";
+    private const string Server = "postgres";
+
+    /// <summary>Has one line for each word with which replica.sh starts the server. Absent for the official image.</summary>
+    private const string ProgramVariable = "REPLICA_PROGRAM";
     private const string DataRoot = "/var/lib/postgresql";
 
     /// <summary>Returns the major version, or 0 if the program is not known to be PostgreSQL.</summary>
@@ -55,12 +59,39 @@ public static partial class PostgresImage
             : before.Name == now.Name && !DataMountsOf(now).Any() && before.Image!.Data.Any(path => IsWithin(path, DataRoot));
     }
 
+    /// <summary>Records the image's ENTRYPOINT and CMD in a database, because replica.sh takes their place in the container.</summary>
+    public static PartSpec WithStart(PartSpec part, ImageConfig config)
+    {
+        IReadOnlyList<string> command = part.Command.Count > 0 ? [] : [.. config.Command.Select(Placeholders.Escape)];
+        var isScript = command is [not (Server or ['-', ..]), ..];
+        if (!isScript && command is not ([] or [Server]))
+        {
+            part = part with { Command = command };
+        }
+
+        string[] program = [.. config.Entrypoint.Select(Placeholders.Escape), .. isScript ? command : [Server]];
+        if (program is ["docker-entrypoint.sh" or "/usr/local/bin/docker-entrypoint.sh", Server])
+        {
+            return part;
+        }
+
+        var environment = new SortedDictionary<string, string>(part.Environment.ToDictionary(), StringComparer.Ordinal);
+        environment.TryAdd(ProgramVariable, string.Join('\n', program));
+        return part with { Environment = environment };
+    }
+
+    /// <summary>Returns the words with which a database starts its server, or none if it starts like the official image.</summary>
+    public static string[] ProgramOf(PartSpec part) => part.Environment.GetValueOrDefault(ProgramVariable)?.Split('\n') ?? [];
+
+    /// <summary>Whether the image's CMD is a script. Unlike an entry point, such a script often ignores its arguments.</summary>
+    public static bool StartsThroughScript(PartSpec part) => ProgramOf(part) is [.., not Server];
+
     /// <summary>Returns why the image cannot run as a replica, or null.</summary>
     /// <param name="config">Null if the file names content that the cluster already has.</param>
     public static string? FindObstacle(PartSpec part, ImageConfig? config)
     {
-        var hasEntryPoint =
-            config is null || (config.Entrypoint is [var script] && script.Split('/')[^1] == "docker-entrypoint.sh");
+        // An entry point in shell form would drop the server's options.
+        var hasEntryPoint = config is null || config.Entrypoint is not ([] or [_, "-c", _]);
         if (MajorOf(part) < MinReplicatedMajor || !hasEntryPoint)
         {
             return $"the image {part.Image!.Name} is not supported. {PostgresReplicas.Alternatives}";
@@ -69,11 +100,6 @@ public static partial class PostgresImage
         if (config is null)
         {
             return null;
-        }
-
-        if (part.Command.Count == 0 && config.Command is not ["postgres"])
-        {
-            return $"its image has a command of its own. Repeat it in the service as 'command: {string.Join(' ', config.Command)}'";
         }
 
         var data = part.Environment.GetValueOrDefault(DataVariable) ?? VariableOf(config, DataVariable);

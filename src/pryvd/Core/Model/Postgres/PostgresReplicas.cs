@@ -16,8 +16,8 @@ public static class PostgresReplicas
     public const string ScriptName = "pryvd_postgres_script";
 
     public const string Alternatives =
-        "pryvd replicates the official PostgreSQL image from version 14 on, and images that are built on it and keep its entry "
-        + "point. For other data, write 'home: standby' under the project's x-pryvd. For a service without data, write 'nodes: 2'";
+        "pryvd replicates the official PostgreSQL image from version 14 on, and images that are built on it and end in its entry "
+        + "script. For other data, write 'home: standby' under the project's x-pryvd. For a service without data, write 'nodes: 2'";
 
     private const string ScriptFile = "pryvd-postgres.sh";
     private const string RunFolder = "/run/pryvd-replica";

@@ -241,9 +241,10 @@ promote() {
 }
 
 check() {
-    [[ -e $run/prepared ]] || fail 'the data is being prepared'
-    local is_follower
+    local is_follower rule="the image's script must end in 'exec docker-entrypoint.sh' with all its arguments"
+    [[ -e $run/prepared ]] || fail "the data is being prepared${REPLICA_PROGRAM:+; if that never ends, $rule}"
     is_follower=$(query 'select pg_is_in_recovery()')
+    [[ -z ${REPLICA_PROGRAM:-} || $(< "$PGDATA/postmaster.opts") == *"--config_file=$run/"* ]] || fail "the server lacks the settings of a replica; $rule"
     if [[ $role == follower ]]; then
         [[ $is_follower == t && -e $state/joined ]] || fail 'this replica has not streamed from its primary yet'
     else
@@ -667,7 +668,7 @@ await_child() {
 # The image's entry script creates the database and runs the init scripts, and then replaces itself with the server.
 initialize() {
     [[ ! -e $state/started ]] || fail "the database in $PGDATA is gone. It is not created again, because the followers would copy it."
-    docker-entrypoint.sh postgres "${options[@]}" -c listen_addresses= &
+    "${program[@]}" "${options[@]}" -c listen_addresses= &
     child=$!
     until is_accepting $child; do
         kill -0 $child 2> /dev/null || fail 'the database could not be created'
@@ -678,7 +679,8 @@ initialize() {
 }
 
 start() {
-    local required code=0
+    local program required code=0
+    mapfile -t program <<< "${REPLICA_PROGRAM:-$'docker-entrypoint.sh\npostgres'}"
     [[ $REPLICA_PASSWORD =~ ^[A-Za-z0-9_-]+$ ]] || fail 'the replication password may contain only letters, digits, _ and -'
     trap 'exit 143' INT TERM
     mkdir -p "$PGDATA"
@@ -693,7 +695,7 @@ start() {
     wait $child
 
     mapfile -t required < "$run/options"
-    docker-entrypoint.sh postgres "${options[@]}" "${required[@]}" &
+    "${program[@]}" "${options[@]}" "${required[@]}" &
     child=$!
     # A background process ignores SIGINT until PostgreSQL installs its handler. SIGTERM covers that time.
     trap 'kill -INT $child; kill -TERM $child' INT TERM

@@ -1,3 +1,4 @@
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
@@ -25,10 +26,10 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
                     Parts = [.. spec.Parts.Select(part => WithMajor(part, before))],
                 };
         RequireSameMajor(spec, current);
-        spec = SeparateParts.Split(state.Running, spec);
+        spec = SeparateParts.Split(state.Running, WithStarts(spec));
         foreach (var part in spec.DatabaseParts().Where(IsResolved))
         {
-            if (PostgresImage.FindObstacle(part, ConfigOf(part)) is { } obstacle)
+            if ((PostgresImage.FindObstacle(part, ConfigOf(part)) ?? FindStartObstacle(part, current?.Spec)) is { } obstacle)
             {
                 throw Errors.Invalid($"{part.Name} cannot have replicas: {obstacle}.");
             }
@@ -52,6 +53,28 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
             .SelectMany(file => file.Artifacts.Values)
             .FirstOrDefault(content => content.Config is not null && content.ImageId == process.Image?.Id)
             ?.Config;
+
+    private ComponentSpec WithStarts(ComponentSpec spec)
+    {
+        var split = SeparateParts.Split(state.Running, spec);
+        var parts = spec.Parts.Select(part => split.HasDatabase(part.Name) && ConfigOf(part) is { } config ? PostgresImage.WithStart(part, config) : part);
+        return spec with { Parts = [.. parts] };
+    }
+
+    /// <summary>Only a start shows whether a script passes the server's options on, and a database in use must not find out.</summary>
+    private string? FindStartObstacle(PartSpec part, ComponentSpec? current)
+    {
+        var (program, old) = (PostgresImage.ProgramOf(part), current?.WithAllParts().Parts.FirstOrDefault(item => item.Name == part.Name));
+        if (old is not null && PostgresImage.StartsThroughScript(part) && !program.SequenceEqual(PostgresImage.ProgramOf(old)))
+        {
+            return "its image has a command of its own, which pryvd does not try on existing data. Add 'command: postgres'";
+        }
+
+        var isFirst = program.Length > 0 && current?.HasDatabase(part.Name) != true;
+        return isFirst && CommandVersions.FindNodeBehind(state, FeatureVersions.PostgresWrappers) is { } node
+            ? $"an image with its own entry point or command needs pryvd 0.7 on all nodes, so upgrade node {node.Name} first"
+            : null;
+    }
 
     private bool KeepsData(PartSpec part) =>
         part.Image is not { Data.Count: 0 } || StandIns.WritesData(part) || ConfigOf(part) is not { Volumes.Count: 0 };

@@ -71,6 +71,14 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         );
     }
 
+    [Fact]
+    public async Task A_container_of_a_namespace_has_a_process_limit_in_every_engine()
+    {
+        var request = Lab.Shell("exec sleep 100", new InstanceId("_staging_shop", 0));
+        await Lab.StartAsync(request);
+        Assert.Equal("2048", Engine.Run("inspect", "--format", "{{.HostConfig.PidsLimit}}", Containers.NameOf(request)));
+    }
+
     /// <summary>The volume must be removed because its mount options may contain passwords.</summary>
     [Fact]
     public async Task Volumes_that_the_engine_mounts_are_removed_with_the_container()

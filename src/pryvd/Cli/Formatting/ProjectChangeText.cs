@@ -1,0 +1,58 @@
+using Pryv.V1;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>Formats the change of a compose project by service. A new or removed service takes one line.</summary>
+internal static class ProjectChangeText
+{
+    /// <param name="before">The services of the current version.</param>
+    /// <param name="after">The services in the file.</param>
+    public static IEnumerable<string> Lines(ComponentDiff diff, IReadOnlyList<string> before, IReadOnlyList<string> after)
+    {
+        if (diff.Change == "unchanged")
+        {
+            return [];
+        }
+
+        var isNew = diff.Change == "new";
+        var services = after.Union(isNew ? [] : before).ToList();
+        var fields = diff.Words.ToLookup(field =>
+            services.Where(name => field.Path.StartsWith(PrefixOf(name), StringComparison.Ordinal)).MaxBy(name => name.Length)
+        );
+        var lines = isNew ? [$"+ project {diff.Name}"] : Changed($"project {diff.Name}", fields[null], prefix: "");
+        return lines.Concat(services.SelectMany(name => (isNew || !before.Contains(name), after.Contains(name)) switch
+        {
+            (true, _) => [$"+ service {name}{Summary(fields[name], PrefixOf(name))}"],
+            (_, false) => [$"- service {name}"],
+            _ => Changed($"service {name}", fields[name], PrefixOf(name)),
+        }));
+    }
+
+    private static string PrefixOf(string service) => $"parts.{service}.";
+
+    private static string Summary(IEnumerable<FieldDiff> fields, string prefix)
+    {
+        var values = fields.ToLookup(field => field.Path[prefix.Length..], field => field.New);
+        List<string> words =
+        [
+            .. values["image"].Concat(values["image.name"]),
+            .. values["nodes"].Select(count => $"on {count} nodes"),
+            .. values["replicas"].Select(count => $"{count} replicas"),
+            .. values["count"].Select(count => $"{count} containers"),
+        ];
+        return words.Count == 0 ? "" : $" ({string.Join(", ", words)})";
+    }
+
+    private static IEnumerable<string> Changed(string title, IEnumerable<FieldDiff> fields, string prefix)
+    {
+        var own = fields.Select(field => new FieldDiff(field) { Path = field.Path[prefix.Length..] }).ToList();
+
+        // The id names the content of an image, so the hash and size of its archive add nothing.
+        if (own.Exists(field => field.Path == "image.id"))
+        {
+            own.RemoveAll(field => field.Path is "image.sha256" or "image.size");
+        }
+
+        return own.Count == 0 ? [] : ComponentFormatter.Fields(own).Prepend($"~ {title}");
+    }
+}
