@@ -32,4 +32,40 @@ public sealed class OnceTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     private int Runs() => File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes/job/0/ran")).Length;
+
+    [Fact]
+    public async Task A_scheduled_service_shares_the_data_of_its_project_follows_it_and_never_restarts_it()
+    {
+        const string Project = """
+            component: site
+            home: move
+            update: { healthy_for: 0s }
+            parts:
+              web: { command: [sh, -c, 'echo start >>"$PRYVD_DATA/starts"; exec sleep 10000'], data: files }
+              cron: { command: [sh, -c, 'cd "$PRYVD_DATA"; echo "$PRYVD_NODE" >>runs; [ ! -e broken ]'], data: files, schedule: "@yearly" }
+            """;
+        await Nodes.FormThreeAsync();
+        Task<CommandResult> RunAsync(params string[] words) => Nodes[0].Cli([.. words, "--timeout", "60s"]);
+        async Task<string> InAsync(string script) =>
+            (await PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "exec", "site/web", "sh", "-c", $"cd $PRYVD_DATA; {script}"])).Ok().Out;
+        (await ApplyAsync(Project)).Ok();
+        var first = (await ShowAsync("site")).Instances[0].Node;
+
+        await InAsync("test ! -e runs && touch broken");
+        (await RunAsync("component", "trigger", "site/cron")).Refused(1, "exited with code 1");
+        Assert.Contains("run_failed", (await RunAsync("status", "-o", "json")).Out, StringComparison.Ordinal);
+        Assert.Matches(@"site/web +healthy.*\nsite/cron +scheduled.*its last run failed", (await RunAsync("ps")).Ok().Out);
+        await InAsync("rm broken");
+        (await RunAsync("component", "trigger", "site/cron")).Ok();
+        Assert.DoesNotContain("run_failed", (await RunAsync("status", "-o", "json")).Out, StringComparison.Ordinal);
+        Assert.Equal("start\n", await InAsync("cat starts"));
+
+        var second = Nodes.Nodes.First(node => node.Name != first).Name;
+        (await RunAsync("component", "move", "site", "--to", second, "--yes")).Ok();
+        (await RunAsync("component", "trigger", "site/cron")).Ok();
+
+        Assert.Equal($"{first}\n{first}\n{second}\n", await InAsync("cat runs"));
+        Assert.Matches("(?s)site/0/cron[^\n]*next.*done.*done.*failed", (await RunAsync("component", "show", "site")).Ok().Out);
+        (await RunAsync("component", "trigger", "site/web")).Refused(5, "has no schedule");
+    }
 }

@@ -57,12 +57,7 @@ internal static class ComponentJson
             ["behind"] = instance.HasBehind ? instance.Behind : null,
             ["in_sync"] = instance.HasInSync ? instance.InSync : null,
             ["next_run"] = instance.NextRunMs == 0 ? null : Times.Rfc3339(instance.NextRunMs),
-            ["runs"] = JsonText.Array(instance.Runs, run => new JsonObject
-            {
-                ["started"] = Times.Rfc3339(run.StartMs),
-                ["ended"] = Times.Rfc3339(run.EndMs),
-                ["failure"] = JsonText.OrNull(run.Failure),
-            }),
+            ["runs"] = JsonText.Array(instance.Runs, Run),
             ["restarts"] = instance.Restarts is not { } restarts
                 ? null
                 : new JsonObject
@@ -87,7 +82,7 @@ internal static class ComponentJson
             ["part_states"] = JsonText.Array(instance.PartStates, Part),
         };
 
-    private static JsonObject Part(Part part) =>
+    public static JsonObject Part(Part part) =>
         new()
         {
             ["id"] = part.Id,
@@ -100,7 +95,16 @@ internal static class ComponentJson
                 part.Ports.OrderBy(port => port.Key, StringComparer.Ordinal)
                     .Select(port => KeyValuePair.Create(port.Key, (JsonNode?)port.Value))
             ),
+["next_run"] = part.NextRunMs == 0 ? null : Times.Rfc3339(part.NextRunMs),
+["runs"] = JsonText.Array(part.Runs, Run),
         };
+
+private static JsonObject Run(PastRun run) => new()
+            {
+                ["started"] = Times.Rfc3339(run.StartMs),
+                ["ended"] = Times.Rfc3339(run.EndMs),
+                ["failure"] = JsonText.OrNull(run.Failure),
+            };
 
     public static JsonObject Deleted(DeletedComponent deleted) =>
         new()

@@ -171,7 +171,10 @@ internal static class ComponentShow
     /// <summary>Prints the next start time and the past executions of scheduled instances.</summary>
     private static void PrintRuns(Call call, Component component)
     {
-        var scheduled = component.Instances.Where(instance => instance.NextRunMs > 0 || instance.Runs.Count > 0).ToList();
+        var scheduled = component.Instances.Select(instance => (instance.Id, instance.NextRunMs, instance.Runs))
+            .Concat(component.Instances.SelectMany(instance => instance.PartStates).Select(part => (part.Id, part.NextRunMs, part.Runs)))
+            .Where(item => item.NextRunMs > 0 || item.Runs.Count > 0)
+            .ToList();
         if (call.Output.IsJson || scheduled.Count == 0)
         {
             return;

@@ -19,8 +19,9 @@ internal static class ComponentTrigger
         };
         return new Verb(
             "trigger",
-            "Run a scheduled component now, wait for it to finish, and show its output",
+            "Run a scheduled component or service now, and wait for it to finish",
             "pryvd component trigger nightly",
+            "pryvd component trigger shop/cron",
             "pryvd component trigger nightly --detach"
         )
         {
@@ -29,6 +30,12 @@ internal static class ComponentTrigger
         }.WithAction(globals, async call =>
         {
             var name = call.Value(target);
+            if (name.Contains('/', StringComparison.Ordinal) && !Model.Components.InstanceId.TryParse(name, out _))
+            {
+                await new PartTrigger(call, name).RunAsync(call.Value(detach));
+                return;
+            }
+
             var before = SelectInstances(await ComponentChange.Get(call, name.Split('/')[0]), name);
             var reply = await ComponentChange.Send(call, name, "restart");
             if (call.Value(detach))

@@ -30,6 +30,8 @@ internal static class InstanceAlerts
             .Concat(updates.Values)
             .Concat(Stuck(state))
             .Concat(FailedRuns(state))
+            .Concat(FailedPartRuns(state))
+            .Concat(MissedPartRuns(state, nowMs))
             .Concat(MissedRuns(state, nowMs))
             .Concat(OutdatedFiles(state));
     }
@@ -376,6 +378,32 @@ internal static class InstanceAlerts
             assignment,
             $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; "
                 + $"'pryvd component explain {assignment.Instance}' shows why. The missed run starts as soon as possible."
+        );
+
+    private static IEnumerable<Notice> FailedPartRuns(ClusterState state) =>
+        from instance in state.Running.Assignments.All
+        where instance is { Wanted: true, PartSchedules.Count: > 0 }
+        let failed = instance.PartSchedules.Where(part => part.Value.Runs is [.., { Failure.Length: > 0 }]).ToList()
+        where failed.Count > 0
+        let name = $"{instance.Instance}/{failed[0].Key}"
+        select RunNotice(
+            AlertCode.RunFailed,
+            instance,
+            string.Concat(failed.Select(part => $"The last run of {instance.Instance}/{part.Key} failed: {part.Value.Runs[^1].Failure}. "))
+                + $"'pryvd logs {name}' shows its output, 'pryvd component trigger {name}' runs it now."
+        );
+
+    /// <summary>A run that never ends keeps all later ones from starting.</summary>
+    private static IEnumerable<Notice> MissedPartRuns(ClusterState state, long nowMs) =>
+        from instance in state.Running.Assignments.All
+        where instance.PartSchedules.Count > 0 && state.Nodes.Find(instance.Node) is { IsUnresponsive: false, IsRemoved: false }
+        let late = PartSchedule.AllOf(instance).FirstOrDefault(item => item.Schedule.NextMs(state, instance, item.Part) + LateRunGrace.TotalMilliseconds < nowMs)
+        where late.Part is not null
+        let name = $"{instance.Instance}/{late.Part.Name}"
+        select RunNotice(
+            AlertCode.RunMissed,
+            instance,
+            $"{name} has missed a scheduled run{(late.Schedule.Run > 0 ? ", because its previous run has not ended" : "")}; 'pryvd logs {name}' shows its output."
         );
 
     private static Notice RunNotice(AlertCode code, Assignment assignment, string text) =>

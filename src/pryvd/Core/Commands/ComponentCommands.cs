@@ -68,6 +68,11 @@ internal static class ComponentCommands
             return Reply.Conflict(DerivedComponents.BelongsToOwner(component.Spec));
         }
 
+        if (command.RunPart is { } part)
+        {
+            return PartRuns.Start(transaction, component.Name, part);
+        }
+
         DerivedComponents.Change(transaction, command);
         return Change(transaction, component, command);
     }

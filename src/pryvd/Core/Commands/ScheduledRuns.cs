@@ -33,8 +33,8 @@ internal static class ScheduledRuns
     /// </summary>
     public static Assignment Placed(StateTransaction transaction, Assignment placed, Assignment? old) =>
         placed.Spec.Schedule is null
-            ? placed
-            : placed with
+ ? WithPartRuns(placed, old)
+ : placed with
             {
                 Wanted = old is { Wanted: true, Spec.Schedule: not null } && !IsOver(transaction, old),
                 ScheduleCheckedMs = old is { ScheduleCheckedMs: > 0 } ? old.ScheduleCheckedMs : transaction.TimeMs,
@@ -71,13 +71,13 @@ internal static class ScheduledRuns
         var run = new PastRun(
             item.ScheduleCheckedMs,
             IsOver(transaction, item) ? status!.SinceMs : transaction.TimeMs,
-            Clip.To(failure, MaxFailureLength)
+            failure
         );
         return item with
         {
             Wanted = false,
             ScheduleCheckedMs = transaction.TimeMs,
-            Runs = [.. item.Runs.TakeLast(MaxPastRuns - 1), run],
+            Runs = Append(item.Runs, run),
         };
     }
 
@@ -87,8 +87,8 @@ internal static class ScheduledRuns
     /// </summary>
     public static Assignment Updated(StateTransaction transaction, Assignment old, Assignment next) =>
         next.Spec.Schedule == old.Spec.Schedule
-            ? next
-            : next with
+ ? WithPartRuns(next, old)
+ : next with
             {
                 Wanted = next.Wanted && old.Spec.Schedule is not null,
                 ScheduleCheckedMs = next.Spec.Schedule is null ? 0 : transaction.TimeMs,
@@ -112,6 +112,12 @@ internal static class ScheduledRuns
             transaction.Put(item with { ScheduleCheckedMs = transaction.TimeMs, Changed = transaction.Index });
         }
     }
+
+    public static IReadOnlyList<PastRun> Append(IReadOnlyList<PastRun> runs, PastRun run) =>
+        [.. runs.TakeLast(MaxPastRuns - 1), run with { Failure = Clip.To(run.Failure, MaxFailureLength) }];
+
+    private static Assignment WithPartRuns(Assignment next, Assignment? old) =>
+        old is { PartSchedules.Count: > 0 } ? next with { PartSchedules = PartRuns.Retain(old, next.Spec) } : next;
 
     private static bool IsOver(StateTransaction transaction, Assignment item) =>
         transaction.State.Running.StatusOf(item) is var status

@@ -103,6 +103,11 @@ internal static class StatusCommands
         }
 
         Put(transaction, assignment, record, state);
+        foreach (var ended in record.EndedRuns)
+        {
+            PartRuns.End(transaction, instance, ended);
+        }
+
         RecordRelease(transaction, instance);
         RecordFirstRun(transaction, assignment);
         return null;

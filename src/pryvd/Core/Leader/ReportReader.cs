@@ -146,6 +146,7 @@ internal static class ReportReader
         || recorded.Detail != status.Detail
         || recorded.Served.Text != status.Served
         || recorded.FailedParts != status.FailedParts
+        || status.EndedRuns.Any(ended => assignment.PartSchedules.GetValueOrDefault(ended.Part)?.Run == ended.Run)
         || recorded.SpecVersion != status.SpecVersion
         || recorded.Restart != status.Restart;
 }

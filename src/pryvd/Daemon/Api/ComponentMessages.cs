@@ -34,6 +34,8 @@ internal static class ComponentMessages
             Update = UpdateOf(state, component),
         };
 
+    public static Pryv.V1.PastRun ToProto(PastRun run) => new() { StartMs = run.StartMs, EndMs = run.EndMs, Failure = run.Failure };
+
     public static Pryv.V1.Restarts ToProto(Restarts restarts) =>
         new()
         {
@@ -95,17 +97,7 @@ internal static class ComponentMessages
                 LostHome.IsHomeNodeRemoved(state, assignment)
                 && LostHome.IsLost(state, assignment)
                 && LostHome.HasNewerData(state, assignment),
-            Runs =
-            {
-                assignment
-                    .Runs.Reverse()
-                    .Select(run => new Pryv.V1.PastRun
-                    {
-                        StartMs = run.StartMs,
-                        EndMs = run.EndMs,
-                        Failure = run.Failure,
-                    }),
-            },
+            Runs = { assignment.Runs.Reverse().Select(ToProto) },
         };
         if (assignment.Role == InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Position))
         {

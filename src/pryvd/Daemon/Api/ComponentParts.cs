@@ -50,7 +50,7 @@ internal sealed class ComponentParts(NodeHost host)
         foreach (var instance in component.Instances.Where(instance => assignments.ContainsKey(instance.Id)))
         {
             var assignment = assignments[instance.Id];
-            foreach (var (name, _) in assignment.Spec.PartProcesses)
+            foreach (var (name, part) in assignment.Spec.PartProcesses)
             {
                 var shown = reported.GetValueOrDefault($"{instance.Id}/{name}")
                     ?? new Part { Id = $"{instance.Id}/{name}", State = ComponentMessages.Unknown };
@@ -59,6 +59,11 @@ internal sealed class ComponentParts(NodeHost host)
                         .Spec.Ports.Where(port => port.Part == name && assignment.Ports.ContainsKey(port.Name))
                         .ToDictionary(port => port.Name, port => assignment.Ports[port.Name])
                 );
+                if (part.Schedule is not null)
+                {
+                    AddRuns(state, assignment, part, shown);
+                }
+
                 instance.PartStates.Add(shown);
             }
         }
@@ -100,6 +105,18 @@ internal sealed class ComponentParts(NodeHost host)
         catch (Exception failure) when (failure is RpcException or TimeoutException && !cancel.IsCancellationRequested)
         {
             return new ReadPartsReply();
+        }
+    }
+
+    private static void AddRuns(ClusterState state, Assignment instance, PartSpec part, Part shown)
+    {
+        var schedule = instance.PartSchedules.GetValueOrDefault(part.Name, PartSchedule.None);
+        shown.NextRunMs = schedule.NextMs(state, instance, part) ?? 0;
+        shown.Runs.Add(schedule.Runs.Reverse().Select(ComponentMessages.ToProto));
+        if (instance.Wanted && schedule.Run == 0)
+        {
+            shown.State = ComponentMessages.Scheduled;
+            shown.Detail = schedule.Runs is [.., { Failure.Length: > 0 } last] ? $"its last run failed: {last.Failure}" : "";
         }
     }
 }

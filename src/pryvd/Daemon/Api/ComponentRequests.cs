@@ -89,6 +89,11 @@ internal static class ComponentRequests
 
     public static ChangeComponent Change(ChangeComponentRequest request)
     {
+        if (request.Change == "trigger")
+        {
+            return Trigger(request.Target);
+        }
+
         var isInstance = InstanceId.TryParse(request.Target, out var instance);
         var command = new ChangeComponent { Name = isInstance ? instance.Component : RequestNames.Component(request.Target) };
         switch (request.Change, isInstance)
@@ -120,11 +125,19 @@ internal static class ComponentRequests
                 throw Errors.Invalid($"An update applies to all instances of a component; specify {instance.Component} instead.");
             default:
                 throw Errors.Invalid(
-                    $"'{Clip.To(request.Change, 32)}' is not a valid change; use stop, start, restart, restart_in_turn, pause, resume or promote."
+                    $"'{Clip.To(request.Change, 32)}' is not a valid change; use stop, start, restart, restart_in_turn, pause, resume, promote or trigger."
                 );
         }
 
         return command;
+    }
+
+    private static ChangeComponent Trigger(string target)
+    {
+        var full = target.Split('/') is [var project, var service] ? $"{project}/0/{service}" : target;
+        return InstanceId.TryParseWithPart(full, out var id) && id.Part.Length > 0
+            ? new ChangeComponent { Name = id.Component, RunPart = new RunPart { Ordinal = id.Number, Part = id.Part } }
+            : throw Errors.Invalid($"'{Clip.To(target, Names.MaxName)}' is not a service, such as shop/cron.");
     }
 
     /// <summary>Returns the component's spec with a new number of instances or processes.</summary>

@@ -123,6 +123,7 @@ internal sealed class LeaderDuties(
         await TryAsync("expired namespaces", DeleteExpiredNamespacesAsync);
         await TryAsync("the time and expired deleted components", () => PassTimeAsync(state));
         await TryAsync("starting scheduled backups", () => _backupScheduler.RunAsync(state));
+        await TryAsync("starting scheduled services", () => StartDuePartsAsync(state));
         await TryAsync("the HTTPS components", () => _frontDoor.RunAsync(state));
         await TryAsync("pruning the records of removed users", () => _tombstonePruner.RunAsync(state));
         await TryAsync("moving users away from overloaded nodes", () => _userRebalancer.RunAsync(state));
@@ -447,6 +448,14 @@ internal sealed class LeaderDuties(
                         IfVersion = deleted.Version,
                         Data = DataRetention.Purged.Word(),
                     });
+        }
+    }
+
+    private async Task StartDuePartsAsync(ClusterState state)
+    {
+        foreach (var command in PartRuns.Due(state, session.Time.NowMs))
+        {
+            await ProposeAsync("the scheduled run is due", e => e.ChangeComponent = command);
         }
     }
 

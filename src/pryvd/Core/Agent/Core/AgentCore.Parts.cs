@@ -38,9 +38,9 @@ public sealed partial class AgentCore
             .Where(other => other != runtime.Instance && _instances.ContainsKey(other))
             .Select(RuntimeOf);
 
-    /// <summary>Returns all programs that currently make up the instance.</summary>
+    /// <summary>Returns all programs that currently make up the instance. No program waits for a scheduled one.</summary>
     private IEnumerable<InstanceRuntime> Parts(InstanceRuntime runtime) =>
-        runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Select(part => RuntimeOf(part.Instance)) : [];
+        runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Where(part => !part.IsScheduledPart).Select(part => RuntimeOf(part.Instance)) : [];
 
     /// <summary>
     /// Returns how far the new version is installed for one of an instance's programs. All programs switch versions together, so
@@ -119,7 +119,7 @@ public sealed partial class AgentCore
         var outdated = Siblings(runtime)
             .FirstOrDefault(other =>
                 other is { Assignment: null, IsIdle: false }
-                || (!mayOverlap && IsOutdated(other) && other.Assignment is not { IsStandIn: true })
+                || (!mayOverlap && IsOutdated(other) && other.Assignment is not ({ IsStandIn: true } or { IsScheduledPart: true }))
             );
         if (outdated is not null)
         {

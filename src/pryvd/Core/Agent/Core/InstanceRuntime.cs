@@ -206,6 +206,9 @@ public sealed record InstanceRuntime(InstanceId Instance)
 
     public FailedAttempt? ThawFailure { get; init; }
 
+    /// <summary>Of a whole instance: the runs of its scheduled parts whose end the cluster has not recorded yet.</summary>
+    public ImmutableList<Pryv.Internal.V1.EndedRun> EndedRuns { get; init; } = [];
+
     /// <summary>The latest status that the agent computed.</summary>
     public LocalStatus? Status { get; init; }
 

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using EndedRun = Pryv.Internal.V1.EndedRun;
 
 namespace Pryvd.Agent.Core;
 
@@ -121,8 +122,8 @@ internal static class PartAggregator
     private static InstanceRuntime? AggregateInstance(List<InstanceRuntime> group)
     {
         var (assigned, leftover) = (
-            group.FindAll(runtime => runtime.Assignment is { IsAuxiliary: false }),
-            group.FindAll(runtime => runtime is { Assignment: null or { IsAuxiliary: true }, IsIdle: false })
+            group.FindAll(runtime => runtime.Assignment is { IsAuxiliary: false, IsScheduledPart: false }),
+            group.FindAll(runtime => runtime is { Assignment: null or { IsAuxiliary: true } or { IsScheduledPart: true }, IsIdle: false })
         );
         if (assigned.Count == 0)
         {
@@ -133,6 +134,11 @@ internal static class PartAggregator
         if (parent.Status is { } combined && group.Exists(runtime => runtime.Serves))
         {
             parent = parent with { Status = combined with { Served = ServedPortsOf(parent, group) } };
+        }
+
+        if (parent.Assignment!.PartSchedules.Count > 0)
+        {
+            parent = parent with { EndedRuns = [.. group.Select(EndOfRun).OfType<EndedRun>()] };
         }
 
         return leftover.Count == 0
@@ -153,6 +159,23 @@ internal static class PartAggregator
                     }
                     : parent.Status,
             };
+    }
+
+    /// <summary>Returns null unless a scheduled part has finished its current run. A run that cannot start has failed.</summary>
+    private static EndedRun? EndOfRun(InstanceRuntime part)
+    {
+        if (part is not { Assignment: { IsScheduledPart: true, Wanted: true } assignment, Status: { } status, IsIdle: true } || status.Restart != assignment.Restart)
+        {
+            return null;
+        }
+
+        var ended = new EndedRun { Part = part.Instance.Part, Run = assignment.Restart };
+        return status switch
+        {
+            { ReasonCode: StatusReason.Done } => ended,
+            { State: InstanceState.GaveUp or InstanceState.Failed } => new EndedRun(ended) { Failure = status.Detail.Length > 0 ? status.Detail : "the run did not start" },
+            _ => null,
+        };
     }
 
     /// <summary>Returns the ports that are serving requests even though the instance's overall state is not healthy.</summary>

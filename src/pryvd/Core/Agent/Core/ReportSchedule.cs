@@ -181,6 +181,7 @@ public sealed record ReportSchedule(
                     || status.Detail != recorded.Detail
                     || status.Served != recorded.Served
                     || status.FailedParts != recorded.FailedParts
+ || !runtime.EndedRuns.IsEmpty
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart
@@ -202,6 +203,7 @@ public sealed record ReportSchedule(
             HomeMade = runtime.Status.HomeMade,
             Served = runtime.Status.Served.Text,
             FailedParts = runtime.Status.FailedParts,
+            EndedRuns = { runtime.EndedRuns },
         };
 
     /// <summary>

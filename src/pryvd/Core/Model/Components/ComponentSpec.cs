@@ -20,6 +20,7 @@ public sealed record ComponentSpec : ProcessSpec
     {
         Count = part.Count;
         Replicas = part.Replicas;
+        Schedule = part.Schedule;
     }
 
     /// <summary>Number of instances, which are numbered from 0.</summary>

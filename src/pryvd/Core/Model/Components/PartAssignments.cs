@@ -67,8 +67,23 @@ public static class PartAssignments
             Spec = spec,
             Verify = spec.Update is not null && parent.Verify == parent.RunVersion ? runVersion : 0,
         };
+        if (part.Schedule is not null)
+        {
+            return ForRun(process, parent.PartSchedules.GetValueOrDefault(name, PartSchedule.None).Run);
+        }
+
         return name == part.Name ? process : CopyPorts.Assign(process, part.Name);
     }
+
+    /// <summary>A scheduled part is stopped between its runs, and the start of each run is a restart.</summary>
+    private static Assignment ForRun(Assignment part, long run) =>
+        part with
+        {
+            Wanted = part.Wanted && run > 0,
+            Restart = run,
+            RestartsChanged = false,
+            Spec = part.Spec with { Checks = [RunOnce.Check], Restart = part.Spec.Restart with { Retries = part.Spec.Restart.Retries ?? 0 } },
+        };
 
     /// <summary>Returns the part of the first port, or else the first part that keeps running.</summary>
     private static string MainPartOf(ComponentSpec parent) =>

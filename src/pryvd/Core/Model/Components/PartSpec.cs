@@ -17,6 +17,7 @@ public sealed record PartSpec : ProcessSpec
     {
         Count = spec.Count;
         Replicas = spec.Replicas;
+        Schedule = spec.Schedule;
     }
 
     /// <summary>Number of processes in each instance.</summary>
@@ -24,6 +25,9 @@ public sealed record PartSpec : ProcessSpec
 
     /// <summary>Number of nodes that have the data of this database.</summary>
     public int Replicas { get; init; } = 1;
+
+    /// <summary>When this service runs while the others keep running, or null. See <see cref="PartSchedule"/>.</summary>
+    public ScheduleSpec? Schedule { get; init; }
 
     public bool IsReplicated => Replicas > 1;
 }

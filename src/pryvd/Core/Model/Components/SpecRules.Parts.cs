@@ -27,6 +27,7 @@ public static partial class SpecRules
             .. Addresses(spec),
             .. PartsOnSeveralNodes(spec, hasVars),
             .. ReplicatedParts(spec),
+            .. ScheduledParts(spec),
             .. Placement(spec),
             .. Update(spec),
             .. Routes(spec),
@@ -100,6 +101,39 @@ public static partial class SpecRules
             .. Policies(part),
             .. Hooks(part, hasVars),
         ];
+
+    private static IEnumerable<SpecError> ScheduledParts(ComponentSpec spec) =>
+        from part in spec.Parts
+        let error = part.Schedule is null ? null : ValidateScheduledPart(spec, part)
+        where error is not null
+        select new SpecError($"parts.{part.Name}.schedule", error);
+
+    private static string? ValidateScheduledPart(ComponentSpec spec, PartSpec part)
+    {
+        if (part.Schedule is { At.Length: 0 or > ScheduleCharacters } or { Zone.Length: 0 or > ScheduleCharacters })
+        {
+            return $"a schedule and its time zone must each have 1 to {ScheduleCharacters} characters";
+        }
+
+        if (spec.Schedule is not null || spec.Parts.All(other => RunOnce.AppliesTo(other) || other.IsReplicated))
+        {
+            return "a scheduled service needs another one beside it that keeps running and has no replicas; without one, put 'schedule' at the top";
+        }
+
+        if (spec.IsReplicated || !RunOnce.AppliesTo(part) || part is not { Count: 1, Nodes: 1, Replicas: 1 })
+        {
+            return "a scheduled service is one process that exits after each run; remove 'replicas', 'nodes' and 'count'";
+        }
+
+        if (spec.Ports.Any(port => port.Part == part.Name) || spec.Hooks.Values.Any(hook => hook.Part == part.Name))
+        {
+            return "a scheduled service is stopped between its runs, so it can have neither ports nor hooks";
+        }
+
+        return spec.Parts.FirstOrDefault(other => other.After.ContainsKey(part.Name) || other.Network == part.Name) is { } dependent
+            ? $"{dependent.Name} depends on {part.Name}, which is stopped between its runs; remove that dependency"
+            : null;
+    }
 
     /// <summary>Validates the references from one service (part) of a component to its other parts.</summary>
     private static IEnumerable<SpecError> PartReferences(ComponentSpec spec, PartSpec part)

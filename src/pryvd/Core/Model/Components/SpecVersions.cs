@@ -29,7 +29,8 @@ public static class SpecVersions
     }
 
     private static bool HasScheduledParts(JsonElement spec) =>
-        spec.TryGetProperty("schedule", out _) && spec.TryGetProperty("parts", out var parts) && parts.GetArrayLength() > 0;
+        spec.TryGetProperty("parts", out var parts)
+        && parts.EnumerateArray().Any(part => spec.TryGetProperty("schedule", out _) || part.TryGetProperty("schedule", out _));
 
     /// <summary>
     /// Returns true if any service (part) of the component runs more than one process. Older nodes accept such a spec but start

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
@@ -49,14 +50,9 @@ public static class AssignmentRow
             AwaitingMs = row.OptionalNumber("awaiting_ms"),
             StoppedAfterFailure = row.Has("stopped_after_failure"),
             ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
-            Runs = row.Has("runs")
-                ? row.Objects("runs", run => new PastRun(
-                    run.Number("start_ms"),
-                    run.Number("end_ms"),
-                    run.OptionalText("failure")
-                ))
-                : [],
-            Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
+            Runs = ReadRuns(row),
+PartSchedules = ReadPartSchedules(row),
+Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             Rollback = RollbackDataRow.Read(row),
             History = DataHistoryRow.Read(row),
             LongLease = new LongLease(
@@ -81,6 +77,21 @@ public static class AssignmentRow
                         .OptionalText("failure", run.Failure)
                 )
             );
+
+    private static IReadOnlyList<PastRun> ReadRuns(RowReader row) =>
+        row.Has("runs") ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure"))) : [];
+
+    private static CanonicalJson PartSchedules(this CanonicalJson json, IReadOnlyDictionary<string, PartSchedule> parts) =>
+        parts.Count == 0
+            ? json
+            : json.Objects("part_schedules", parts.Select(part =>
+                new CanonicalJson().Text("part", part.Key).Number("run", part.Value.Run).Number("checked_ms", part.Value.CheckedMs).Runs(part.Value.Runs)));
+
+    private static ImmutableSortedDictionary<string, PartSchedule> ReadPartSchedules(RowReader row) =>
+        row.Has("part_schedules")
+            ? Assignment.NoSchedules.AddRange(row.Objects("part_schedules", part =>
+                KeyValuePair.Create(part.Text("part"), new PartSchedule(part.Number("run"), part.Number("checked_ms"), ReadRuns(part)))))
+            : Assignment.NoSchedules;
 
     private static CanonicalJson Unchanged(this CanonicalJson json, IReadOnlyDictionary<string, long> parts) =>
         parts.Count == 0
@@ -141,6 +152,7 @@ public static class AssignmentRow
             .OptionalNumber("stopped_after_failure", item.StoppedAfterFailure ? 1 : 0)
             .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
             .Runs(item.Runs)
+.PartSchedules(item.PartSchedules)
             .OptionalNumber("release", item.Release)
             .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
             .Unchanged(item.Unchanged)

@@ -734,6 +734,15 @@ internal static class SpecFields
                 "1",
                 KeyScope.Part
             )
+            .AddKey(
+                "schedule",
+                PolicyCodecs.Schedule.Schema,
+                (s, _) => s,
+                (s, _) => s.Schedule is { } schedule ? PolicyCodecs.Schedule.Write(schedule) : null,
+                "when this part runs, while the others keep running, [see below](#a-service-that-runs-at-set-times)",
+                "the part runs with its instance",
+                KeyScope.Part
+            )
             .Add(
                 "without_follower",
                 Codecs.Choice<WithoutFollower>(sixth: "continue refuse"),

@@ -165,6 +165,11 @@ internal sealed class AgentRunner(
         _ = InstanceId.TryParseWithPart(request.Part, out var part);
         var runtime = (await QueryPartsAsync(part.Component, cancel)).FirstOrDefault(runtime => runtime.Instance == part)
             ?? throw Errors.Conflict($"{request.Part} is not on node {context.Self.Name} any more; try again.");
+        if (runtime.Assignment is { IsScheduledPart: true, Wanted: false })
+        {
+            throw Errors.Conflict($"{part} is between its scheduled runs; 'pryvd component trigger {part}' runs it now.");
+        }
+
         if (runtime is not { Assignment.Wanted: true })
         {
             throw Errors.Conflict(
