@@ -111,7 +111,8 @@ public sealed class ProjectOutputTests
         var diff = ComponentMessages.ToProto(SpecDiff.Create(null, _cluster.Read(Shop)));
         var component = Component;
         component.SpecJson = Pryvd.Model.Components.SpecJson.Write(_cluster.Read($"{Shop}\nupdate: {{ healthy_for: 0s }}"));
-        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Components = { diff }, Versions = { 0 } });
+        var wait = new PlanWait { Instance = "shop.web/0", WaitsForTurn = true };
+daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Components = { diff }, Versions = { 0 }, Waits = { wait } });
         daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply { Components = { diff }, Versions = { 1 } });
         HealthyWaitTests.WatchSends(daemon, component);
         var run = new CliRun(daemon) { Environment = { ["COMPOSE_FILE"] = folder.In("compose.yaml") } };

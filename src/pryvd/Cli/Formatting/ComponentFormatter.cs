@@ -186,10 +186,9 @@ internal static class ComponentFormatter
             .Decisions.Select(item =>
                 $"  {item.Action} {item.Instance}{(item.Node == "" ? "" : $" on {item.Node}")}: {item.Reason}"
             )
-            .Concat(Waits(plan));
+            .Concat(Waits(plan.Waits));
 
-    public static IEnumerable<string> Waits(PlanComponentsReply plan) =>
-        plan.Waits.Select(item => $"  {item.Instance} waits: {item.Reason}");
+    public static IEnumerable<string> Waits(IEnumerable<PlanWait> waits) => waits.Select(item => $"  {item.Instance} waits: {item.Reason}");
 
     public static bool Changes(PlanComponentsReply plan) =>
         plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");

@@ -47,11 +47,7 @@ internal static class ProjectChangeText
     {
         var own = fields.Select(field => new FieldDiff(field) { Path = field.Path[prefix.Length..] }).ToList();
 
-        // The id names the content of an image, so the hash and size of its archive add nothing.
-        if (own.Exists(field => field.Path == "image.id"))
-        {
-            own.RemoveAll(field => field.Path is "image.sha256" or "image.size");
-        }
+        
 
         return own.Count == 0 ? [] : ComponentFormatter.Fields(own).Prepend($"~ {title}");
     }
