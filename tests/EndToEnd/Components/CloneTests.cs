@@ -141,7 +141,10 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
 
         await Until.Holds(
             "staging says why it is down",
-            async () => (await ShowAsync(Staging)).Instances[0].Detail.Contains("namespaces and clones are stopped", StringComparison.Ordinal),
+            async () =>
+                (await ShowAsync(Staging))
+                    .Instances[0]
+                    .Detail.Contains("namespaces and clones are stopped", StringComparison.Ordinal),
             Timeout
         );
         Assert.False(Directory.Exists(staging));

@@ -47,10 +47,22 @@ public sealed class OnceTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.FormThreeAsync();
         Task<CommandResult> RunAsync(params string[] words) => Nodes[0].Cli([.. words, "--timeout", "60s"]);
         async Task<string> InAsync(string script) =>
-            (await PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "exec", "site/web", "sh", "-c", $"cd $PRYVD_DATA; {script}"])).Ok().Out;
+            (
+                await PryvdProgram.RunAsync([
+                    "--socket",
+                    Nodes[0].Socket,
+                    "exec",
+                    "site/web",
+                    "sh",
+                    "-c",
+                    $"cd $PRYVD_DATA; {script}",
+                ])
+            )
+                .Ok()
+                .Out;
         await File.WriteAllTextAsync(Nodes[0].PathOf("site.yaml"), Project);
-(await RunAsync("component", "apply", Nodes[0].PathOf("site.yaml"), "--yes")).Ok();
-var first = (await InAsync("echo $PRYVD_NODE")).Trim();
+        (await RunAsync("component", "apply", Nodes[0].PathOf("site.yaml"), "--yes")).Ok();
+        var first = (await InAsync("echo $PRYVD_NODE")).Trim();
 
         await InAsync("test ! -e runs && touch broken");
         (await RunAsync("component", "trigger", "site/cron")).Refused(1, "exited with code 1");

@@ -28,7 +28,10 @@ public sealed class SharedVariableTests(TenantCluster cluster) : IClassFixture<T
             await cluster.AsRootAsync("Vars/SetVars", $"'scope':'namespace/{name}','vars':[{{'key':'mail','json':'1'}}]");
         }
 
-        Assert.Equal(("pr-17", "pr-*", "*", null), (ScopeOf("_pr-17_shop"), ScopeOf("_pr-18_shop"), ScopeOf("_qa_shop"), ScopeOf("shop")));
+        Assert.Equal(
+            ("pr-17", "pr-*", "*", null),
+            (ScopeOf("_pr-17_shop"), ScopeOf("_pr-18_shop"), ScopeOf("_qa_shop"), ScopeOf("shop"))
+        );
 
         await cluster.AsRootAsync("Namespaces/DeleteNamespace", "'name':'pr-17','purge':true");
 

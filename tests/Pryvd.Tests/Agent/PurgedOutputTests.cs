@@ -93,14 +93,34 @@ public sealed class PurgedOutputTests : IDisposable
     public void The_next_owner_sees_neither_the_events_nor_the_backup_times_of_the_previous_one(string data, bool areVisible)
     {
         var created = _world.State.Running.Components[Name].Changed.Value;
-        var saved = new PutJob { Job = new JobRecord { Kind = "backup", State = "failed", Step = "save", Subjects = { "backup" } }, Saved = { $"{Name}/0" } };
+        var saved = new PutJob
+        {
+            Job = new JobRecord
+            {
+                Kind = "backup",
+                State = "failed",
+                Step = "save",
+                Subjects = { "backup" },
+            },
+            Saved = { $"{Name}/0" },
+        };
         _world.Ok(Make.Envelope(envelope => envelope.PutJob = saved));
         Assert.Contains($"{Name}/0", _world.State.Backups.Keys);
 
         Delete(data);
         Apply();
 
-        var grant = new Pryvd.Model.Grant { Name = "ana", Role = Pryvd.Model.AccessRole.View, Namespace = "qa", KeyHash = Google.Protobuf.ByteString.Empty, ProofKey = Google.Protobuf.ByteString.Empty, CreatedMs = 0, ExpiresMs = 0, CreatedBy = "" };
+        var grant = new Pryvd.Model.Grant
+        {
+            Name = "ana",
+            Role = Pryvd.Model.AccessRole.View,
+            Namespace = "qa",
+            KeyHash = Google.Protobuf.ByteString.Empty,
+            ProofKey = Google.Protobuf.ByteString.Empty,
+            CreatedMs = 0,
+            ExpiresMs = 0,
+            CreatedBy = "",
+        };
         var sees = new Visibility(grant, "", _world.State);
         Assert.Equal(areVisible, _world.State.Backups.ContainsKey($"{Name}/0"));
         Assert.Equal(areVisible, sees.Event($"component/{Name}", created));

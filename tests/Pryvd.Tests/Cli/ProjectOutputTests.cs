@@ -34,7 +34,16 @@ public sealed class ProjectOutputTests
     public async Task Ps_has_one_row_for_each_service_and_keeps_the_JSON_of_the_component_list()
     {
         var component = Component;
-        component.Instances[0].PartStates.Add(new Part { Id = "shop/0/web", State = "crash_loop", Detail = "exited with code 1" });
+        component
+            .Instances[0]
+            .PartStates.Add(
+                new Part
+                {
+                    Id = "shop/0/web",
+                    State = "crash_loop",
+                    Detail = "exited with code 1",
+                }
+            );
         await using var daemon = await StartAsync(component);
 
         var text = (await CliRun.RunAsync(daemon, "ps")).Out.ToString();
@@ -52,9 +61,18 @@ public sealed class ProjectOutputTests
     public async Task Show_begins_with_the_site_and_the_cost_of_a_lost_machine_and_fits_100_columns(bool isServed, string first)
     {
         await using var daemon = await StartAsync(Component);
-        var route = new Route { Host = "shop.example", Targets = { isServed ? [new RouteTarget { Node = "n1" }] : Array.Empty<RouteTarget>() } };
+        var route = new Route
+        {
+            Host = "shop.example",
+            Targets = { isServed ? [new RouteTarget { Node = "n1" }] : Array.Empty<RouteTarget>() },
+        };
         daemon.On<ListRoutesRequest>(_ => new ListRoutesReply { Routes = { route } });
-        var run = new CliRun(daemon) { OutIsTerminal = true, Width = 100, Environment = { ["NO_COLOR"] = "1" } };
+        var run = new CliRun(daemon)
+        {
+            OutIsTerminal = true,
+            Width = 100,
+            Environment = { ["NO_COLOR"] = "1" },
+        };
 
         await run.ExecuteAsync(["component", "show", "shop", "--stale"]);
 
@@ -70,7 +88,12 @@ public sealed class ProjectOutputTests
         var diff = ComponentMessages.ToProto(SpecDiff.Create(null, _cluster.Read(Shop)));
 
         Assert.Equal(
-            ["+ project shop", "+ service web (web, on 2 nodes)", "+ service git (git, 2 containers)", "+ service db (postgres:17, 3 replicas)"],
+            [
+                "+ project shop",
+                "+ service web (web, on 2 nodes)",
+                "+ service git (git, 2 containers)",
+                "+ service db (postgres:17, 3 replicas)",
+            ],
             ProjectChangeText.Lines(diff, [], ["web", "git", "db"])
         );
     }
@@ -78,12 +101,21 @@ public sealed class ProjectOutputTests
     [Fact]
     public void An_update_shows_only_what_changes()
     {
-        var file = Shop.Replace("nodes: 2 }", "nodes: 2, environment: { A: b } }\n  mail: { image: mail }", StringComparison.Ordinal);
+        var file = Shop.Replace(
+            "nodes: 2 }",
+            "nodes: 2, environment: { A: b } }\n  mail: { image: mail }",
+            StringComparison.Ordinal
+        );
         var diff = ComponentMessages.ToProto(SpecDiff.FromJson(Component.SpecJson, _cluster.Read(file)));
-        var reverse = ComponentMessages.ToProto(SpecDiff.FromJson(Pryvd.Model.Components.SpecJson.Write(_cluster.Read(file)), _cluster.Read(Shop)));
+        var reverse = ComponentMessages.ToProto(
+            SpecDiff.FromJson(Pryvd.Model.Components.SpecJson.Write(_cluster.Read(file)), _cluster.Read(Shop))
+        );
         string[] services = ["web", "git", "db"];
 
-        Assert.Equal(["~ service web", "    environment.A: b", "+ service mail (mail)"], ProjectChangeText.Lines(diff, services, [.. services, "mail"]));
+        Assert.Equal(
+            ["~ service web", "    environment.A: b", "+ service mail (mail)"],
+            ProjectChangeText.Lines(diff, services, [.. services, "mail"])
+        );
         Assert.Equal("- service mail", ProjectChangeText.Lines(reverse, [.. services, "mail"], services).Last());
     }
 
@@ -112,23 +144,40 @@ public sealed class ProjectOutputTests
         var component = Component;
         component.SpecJson = Pryvd.Model.Components.SpecJson.Write(_cluster.Read($"{Shop}\nupdate: {{ healthy_for: 0s }}"));
         var wait = new PlanWait { Instance = "shop.web/0", WaitsForTurn = true };
-daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Components = { diff }, Versions = { 0 }, Waits = { wait } });
+        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
+        {
+            Components = { diff },
+            Versions = { 0 },
+            Waits = { wait },
+        });
         daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply { Components = { diff }, Versions = { 1 } });
         HealthyWaitTests.WatchSends(daemon, component);
         var run = new CliRun(daemon) { Environment = { ["COMPOSE_FILE"] = folder.In("compose.yaml") } };
 
         Assert.True(await run.ExecuteAsync(["up", "--yes"]) == ExitCode.Done, run.Error.ToString());
 
-        Assert.StartsWith("+ project shop\n+ service web (web, on 2 nodes)\nSERVICE ", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "+ project shop\n+ service web (web, on 2 nodes)\nSERVICE ",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
         Assert.Contains("all services are healthy.\nhttps://shop.example\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
     private async Task<FakeDaemon> StartAsync(Component component)
     {
         var daemon = await FakeDaemon.Started();
-        var loss = Pryvd.Model.Components.MachineLoss.Describe(_cluster.State.Settings, _cluster.State.Running.Components["shop"].Spec);
+        var loss = Pryvd.Model.Components.MachineLoss.Describe(
+            _cluster.State.Settings,
+            _cluster.State.Running.Components["shop"].Spec
+        );
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { component }, Info = new ReadInfo() });
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = component, Info = new ReadInfo { Stale = true }, MachineLoss = { loss } });
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = component,
+            Info = new ReadInfo { Stale = true },
+            MachineLoss = { loss },
+        });
         return daemon;
     }
 }

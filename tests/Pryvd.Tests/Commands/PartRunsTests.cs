@@ -41,7 +41,17 @@ public sealed class PartRunsTests
         Assert.NotEqual("ok", Apply(start));
 
         var report = ComponentCommandBuilder.Status(Instance.Node.Value, Instance, "healthy");
-        report.RecordStatuses.Nodes[0].Statuses[0].EndedRuns.Add(new EndedRun { Part = "cron", Run = Cron.Restart, Failure = "no" });
+        report
+            .RecordStatuses.Nodes[0]
+            .Statuses[0]
+            .EndedRuns.Add(
+                new EndedRun
+                {
+                    Part = "cron",
+                    Run = Cron.Restart,
+                    Failure = "no",
+                }
+            );
         _cluster.Apply(report.Clone());
         Assert.False(Cron.Wanted);
         Apply(start);
@@ -50,7 +60,10 @@ public sealed class PartRunsTests
         Assert.True(Cron.Wanted);
         Assert.Equal("no", Assert.Single(Instance.PartSchedules["cron"].Runs).Failure);
         var row = AssignmentRow.Write(Instance);
-        Assert.Equal(row, AssignmentRow.Write(AssignmentRow.Read("shop/0", System.Text.Encoding.UTF8.GetString(row), (_, _) => Instance.Spec)));
+        Assert.Equal(
+            row,
+            AssignmentRow.Write(AssignmentRow.Read("shop/0", System.Text.Encoding.UTF8.GetString(row), (_, _) => Instance.Spec))
+        );
     }
 
     [Fact]
@@ -68,7 +81,10 @@ public sealed class PartRunsTests
     [Fact]
     public void The_key_needs_the_newest_nodes_and_is_exported()
     {
-        Assert.Equal(FeatureVersions.ScheduledParts, SpecVersions.RequiredVersion(SpecJson.Write(Instance.Spec), CommandVersions.Known));
+        Assert.Equal(
+            FeatureVersions.ScheduledParts,
+            SpecVersions.RequiredVersion(SpecJson.Write(Instance.Spec), CommandVersions.Known)
+        );
         Assert.Contains(SpecDiff.Create(null, Instance.Spec).DisplayFields, field => field.Path == "parts.cron.schedule");
     }
 
@@ -87,5 +103,6 @@ public sealed class PartRunsTests
 
     private List<ChangeComponent> DueAfter(long ms) => [.. PartRuns.Due(_cluster.State, Make.StartMs + ms)];
 
-    private string Apply(ChangeComponent command) => _cluster.Apply(Make.Envelope(envelope => envelope.ChangeComponent = command)).Code;
+    private string Apply(ChangeComponent command) =>
+        _cluster.Apply(Make.Envelope(envelope => envelope.ChangeComponent = command)).Code;
 }

@@ -69,7 +69,10 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             await report.PrintServicesAsync();
         }
 
-        call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator, isProject: report is not null));
+        call.Output.Print(
+            ToJson(reply, isHealthy),
+            Summary(reply, isDetached, isRunning, wait.AwaitingOperator, isProject: report is not null)
+        );
         if (report is not null && isRunning)
         {
             await report.PrintUrlsAsync(found[0]);
@@ -135,7 +138,13 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
 
     private IEnumerable<string> Describe(IEnumerable<ComponentDiff> changes, PlanComponentsReply plan, ProjectReport? report) =>
         report is null
-            ? [.. ComponentFormatter.Lines(changes), .. files.Secrets.Lines, .. ComponentFormatter.Steps(plan), .. ComponentFormatter.Notes(plan)]
+            ?
+            [
+                .. ComponentFormatter.Lines(changes),
+                .. files.Secrets.Lines,
+                .. ComponentFormatter.Steps(plan),
+                .. ComponentFormatter.Notes(plan),
+            ]
             : [.. report.Changes(changes), .. files.Secrets.Lines, .. report.Notes(plan)];
 
     private async Task Confirm(PlanComponentsReply plan)

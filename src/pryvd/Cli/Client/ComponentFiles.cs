@@ -31,7 +31,13 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// <param name="isBuilt">Whether to build the images of the services that have the key 'build'.</param>
     /// <param name="needsYes">Whether any change will be refused, because it cannot be confirmed.</param>
     /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
-    public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled, bool isBuilt, bool needsYes = false)
+    public static async Task<ComponentFiles> Read(
+        Call call,
+        IEnumerable<string> paths,
+        bool isPulled,
+        bool isBuilt,
+        bool needsYes = false
+    )
     {
         var sources = new List<(string Path, string Yaml)>();
         foreach (var path in paths)

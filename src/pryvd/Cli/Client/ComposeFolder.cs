@@ -73,7 +73,10 @@ internal static class ComposeFolder
 
         for (var above = new DirectoryInfo(folder); above is not null; above = above.Parent)
         {
-            if (ProjectDocument.DefaultFileNames.Select(name => Path.Combine(above.FullName, name)).FirstOrDefault(File.Exists) is { } found)
+            if (
+                ProjectDocument.DefaultFileNames.Select(name => Path.Combine(above.FullName, name)).FirstOrDefault(File.Exists) is
+                { } found
+            )
             {
                 return [Path.GetRelativePath(folder, found)];
             }

@@ -52,7 +52,9 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
         var key = built?.Id ?? name;
         if (!_resolved.TryGetValue(key, out var content))
         {
-            content = built is null ? await FindAsync(name) : await new ImageUpload(call, RequireEngine(name)) { NeedsYes = NeedsYes }.SendAsync(built);
+            content = built is null
+                ? await FindAsync(name)
+                : await new ImageUpload(call, RequireEngine(name)) { NeedsYes = NeedsYes }.SendAsync(built);
             _resolved[key] = content;
         }
 

@@ -45,7 +45,8 @@ internal static class PartLines
     }
 
     private static bool IsHealthy(Part part) =>
-        part.State is "healthy" or "done" or "stopped" or "pending" or ComponentFormatter.Unknown || part is { State: ComponentFormatter.Scheduled, Detail: "" };
+        part.State is "healthy" or "done" or "stopped" or "pending" or ComponentFormatter.Unknown
+        || part is { State: ComponentFormatter.Scheduled, Detail: "" };
 
     private static async Task<string> LastLine(Call call, string part)
     {

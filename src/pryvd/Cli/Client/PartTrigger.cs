@@ -21,7 +21,10 @@ internal sealed class PartTrigger(Call call, string name)
         var reply = await ComponentChange.Send(call, name, "trigger");
         if (isDetached)
         {
-            call.Output.Print(JsonViews.Write(reply), $"{name} was triggered; 'pryvd component show {Component}' shows the result.");
+            call.Output.Print(
+                JsonViews.Write(reply),
+                $"{name} was triggered; 'pryvd component show {Component}' shows the result."
+            );
             return;
         }
 
@@ -54,7 +57,10 @@ internal sealed class PartTrigger(Call call, string name)
     }
 
     private CliException TimedOut(TimeSpan timeout) =>
-        CliException.Failed($"{name} is still running after {DurationText.Format(timeout)}.", "the run continues; use --timeout to wait longer");
+        CliException.Failed(
+            $"{name} is still running after {DurationText.Format(timeout)}.",
+            "the run continues; use --timeout to wait longer"
+        );
 
     private async Task<Part?> ReadAsync()
     {

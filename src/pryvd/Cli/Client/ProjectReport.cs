@@ -28,7 +28,9 @@ internal sealed class ProjectReport(Call call, string name, AppliedProject proje
     }
 
     public IEnumerable<string> Notes(PlanComponentsReply plan) =>
-        ComponentFormatter.Waits(plan.Waits.Where(wait => !wait.WaitsForTurn)).Concat(plan.Notes.Except(_knownRisks).Select(note => $"  ! {note}"));
+        ComponentFormatter
+            .Waits(plan.Waits.Where(wait => !wait.WaitsForTurn))
+            .Concat(plan.Notes.Except(_knownRisks).Select(note => $"  ! {note}"));
 
     /// <summary>Prints where the services of a new project run. A terminal already shows that.</summary>
     public async Task PrintServicesAsync()

@@ -188,7 +188,8 @@ internal static class ComponentFormatter
             )
             .Concat(Waits(plan.Waits));
 
-    public static IEnumerable<string> Waits(IEnumerable<PlanWait> waits) => waits.Select(item => $"  {item.Instance} waits: {item.Reason}");
+    public static IEnumerable<string> Waits(IEnumerable<PlanWait> waits) =>
+        waits.Select(item => $"  {item.Instance} waits: {item.Reason}");
 
     public static bool Changes(PlanComponentsReply plan) =>
         plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");

@@ -95,16 +95,17 @@ internal static class ComponentJson
                 part.Ports.OrderBy(port => port.Key, StringComparer.Ordinal)
                     .Select(port => KeyValuePair.Create(port.Key, (JsonNode?)port.Value))
             ),
-["next_run"] = part.NextRunMs == 0 ? null : Times.Rfc3339(part.NextRunMs),
-["runs"] = JsonText.Array(part.Runs, Run),
+            ["next_run"] = part.NextRunMs == 0 ? null : Times.Rfc3339(part.NextRunMs),
+            ["runs"] = JsonText.Array(part.Runs, Run),
         };
 
-private static JsonObject Run(PastRun run) => new()
-            {
-                ["started"] = Times.Rfc3339(run.StartMs),
-                ["ended"] = Times.Rfc3339(run.EndMs),
-                ["failure"] = JsonText.OrNull(run.Failure),
-            };
+    private static JsonObject Run(PastRun run) =>
+        new()
+        {
+            ["started"] = Times.Rfc3339(run.StartMs),
+            ["ended"] = Times.Rfc3339(run.EndMs),
+            ["failure"] = JsonText.OrNull(run.Failure),
+        };
 
     public static JsonObject Deleted(DeletedComponent deleted) =>
         new()

@@ -21,7 +21,11 @@ internal sealed class InstanceLines(Call call)
     /// <param name="instances">All watched instances. A previously shown instance that is now missing is shown as
     /// removed.</param>
     public void Show(IEnumerable<Instance> instances) =>
-        Show(instances.Where(instance => instance.Node != "").ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal));
+        Show(
+            instances
+                .Where(instance => instance.Node != "")
+                .ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal)
+        );
 
     /// <param name="lines">The current line of everything that is watched, by name.</param>
     public void Show(Dictionary<string, string> lines)

@@ -20,12 +20,16 @@ internal static class ProjectChangeText
             services.Where(name => field.Path.StartsWith(PrefixOf(name), StringComparison.Ordinal)).MaxBy(name => name.Length)
         );
         var lines = isNew ? [$"+ project {diff.Name}"] : Changed($"project {diff.Name}", fields[null], prefix: "");
-        return lines.Concat(services.SelectMany(name => (isNew || !before.Contains(name), after.Contains(name)) switch
-        {
-            (true, _) => [$"+ service {name}{Summary(fields[name], PrefixOf(name))}"],
-            (_, false) => [$"- service {name}"],
-            _ => Changed($"service {name}", fields[name], PrefixOf(name)),
-        }));
+        return lines.Concat(
+            services.SelectMany(name =>
+                (isNew || !before.Contains(name), after.Contains(name)) switch
+                {
+                    (true, _) => [$"+ service {name}{Summary(fields[name], PrefixOf(name))}"],
+                    (_, false) => [$"- service {name}"],
+                    _ => Changed($"service {name}", fields[name], PrefixOf(name)),
+                }
+            )
+        );
     }
 
     private static string PrefixOf(string service) => $"parts.{service}.";
@@ -46,8 +50,6 @@ internal static class ProjectChangeText
     private static IEnumerable<string> Changed(string title, IEnumerable<FieldDiff> fields, string prefix)
     {
         var own = fields.Select(field => new FieldDiff(field) { Path = field.Path[prefix.Length..] }).ToList();
-
-        
 
         return own.Count == 0 ? [] : ComponentFormatter.Fields(own).Prepend($"~ {title}");
     }

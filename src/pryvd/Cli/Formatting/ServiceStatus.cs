@@ -33,7 +33,8 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
                 .Select(here => here.Any(copy => copy.IsPrimary) ? $"{here.Key} (primary)" : here.Key)
         );
 
-    public string Detail => Copies.FirstOrDefault(copy => copy.Detail != "" && copy.State is not ("healthy" or "done"))?.Detail ?? "";
+    public string Detail =>
+        Copies.FirstOrDefault(copy => copy.Detail != "" && copy.State is not ("healthy" or "done"))?.Detail ?? "";
 
     /// <summary>A service has the state of its instance unless the component contains the states of its parts.</summary>
     public static IReadOnlyList<ServiceStatus> ListOf(Component component)
@@ -57,7 +58,11 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
         return
         [
             .. spec.WithAllParts()
-                .Parts.Select(part => new ServiceStatus($"{component.Name}/{part.Name}", [.. CopiesOf(part.Name)], UrlsOf(component, part.Name))),
+                .Parts.Select(part => new ServiceStatus(
+                    $"{component.Name}/{part.Name}",
+                    [.. CopiesOf(part.Name)],
+                    UrlsOf(component, part.Name)
+                )),
         ];
     }
 
@@ -67,7 +72,9 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
         var hasDetails = rows.Exists(service => service.Detail != "");
         string[] Cells(string[] all) => hasDetails ? all : all[..^1];
         var table = new TextTable(Cells(["SERVICE", "STATE", "READY", "NODES", "URL", "DETAIL"]));
-        rows.ForEach(row => table.Row(Cells([row.Name, row.State, row.Healthy, row.Nodes, string.Join(' ', row.Urls), row.Detail])));
+        rows.ForEach(row =>
+            table.Row(Cells([row.Name, row.State, row.Healthy, row.Nodes, string.Join(' ', row.Urls), row.Detail]))
+        );
         return table;
     }
 
@@ -84,7 +91,9 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
             ["state"] = State,
             ["ready"] = Copies.Count(copy => copy.IsHealthy),
             ["copies"] = Copies.Count,
-            ["nodes"] = JsonText.Array(Copies.Select(copy => copy.Node).Where(node => node != "").Distinct(), node => (JsonNode)node),
+            ["nodes"] = JsonText.Array(Copies.Select(copy => copy.Node).Where(node => node != "").Distinct(), node =>
+                (JsonNode)node
+            ),
             ["urls"] = JsonText.Array(Urls, url => (JsonNode)url),
             ["detail"] = JsonText.OrNull(Detail),
         };
@@ -110,7 +119,10 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
             from port in ports
             where port.IsPublic
             from instance in component.Instances
-            where instance.Role != "follower" && instance.Ports.TryGetValue(port.Name, out var number) && number == (port.Fixed ?? number)
+            where
+                instance.Role != "follower"
+                && instance.Ports.TryGetValue(port.Name, out var number)
+                && number == (port.Fixed ?? number)
             select $"{instance.Node}:{instance.Ports[port.Name]}";
         return sites.Count > 0 ? sites : [.. published.Distinct()];
     }
@@ -119,7 +131,9 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
     {
         var own = instance.State is ComponentFormatter.Unknown or ComponentFormatter.Scheduled
             ? null
-            : instance.PartStates.FirstOrDefault(item => item.Id == $"{instance.Id}/{part}" && item.State != ComponentFormatter.Unknown);
+            : instance.PartStates.FirstOrDefault(item =>
+                item.Id == $"{instance.Id}/{part}" && item.State != ComponentFormatter.Unknown
+            );
         return new Copy(instance.Node, own?.State ?? instance.State, own?.Detail ?? instance.Detail, instance.Role == "primary");
     }
 

@@ -214,7 +214,9 @@ internal sealed class TextTable(params string[] headings)
             or "data_lost"
             or "fenced"
             or "unknown" => new Style(Color.Red),
-            "degraded" or "commissioning" or "draining"
+            "degraded"
+            or "commissioning"
+            or "draining"
             or "maintenance"
             or "decommissioning"
             or "joining"

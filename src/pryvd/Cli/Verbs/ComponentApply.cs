@@ -33,7 +33,6 @@ internal static class ComponentApply
         {
             Description = "A compose file and its override files (COMPOSE_FILE) [default: the file that compose would find]",
             Arity = ArgumentArity.ZeroOrMore,
-            
         };
         return Complete(verb, globals, files);
     }
@@ -54,14 +53,31 @@ internal static class ComponentApply
         };
         var rehearsal = new RehearsalOptions();
         var yes = Flags.Yes();
-        var verbose = new Option<bool>("--verbose") { Description = "Show every setting and decision for a compose project, and the progress of each instance" };
+        var verbose = new Option<bool>("--verbose")
+        {
+            Description = "Show every setting and decision for a compose project, and the progress of each instance",
+        };
         verb.Add(files);
-        Option[] options = [ifVersion, pull, noBuild, withoutData, rehearsal.Rehearse, rehearsal.Keep, rehearsal.NoIsolation, detach, verbose, yes];
+        Option[] options =
+        [
+            ifVersion,
+            pull,
+            noBuild,
+            withoutData,
+            rehearsal.Rehearse,
+            rehearsal.Keep,
+            rehearsal.NoIsolation,
+            detach,
+            verbose,
+            yes,
+        ];
         Array.ForEach(options, verb.Add);
         return verb.WithAction(globals, async call =>
         {
             var rehearse = rehearsal.Read(call);
-            var paths = call.Optional(files!) is [_, ..] named ? named : ComposeFolder.FindFiles(Directory.GetCurrentDirectory(), call.Terminal.Environment);
+            var paths = call.Optional(files!) is [_, ..] named
+                ? named
+                : ComposeFolder.FindFiles(Directory.GetCurrentDirectory(), call.Terminal.Environment);
             var needsYes = rehearse is null && !call.Value(yes) && !call.Terminal.CanPrompt;
             var loaded = await ComponentFiles.Read(call, paths, call.Value(pull), isBuilt: !call.Value(noBuild), needsYes);
             if (loaded.Secrets.Project is { } project)
@@ -75,7 +91,11 @@ internal static class ComponentApply
                 return;
             }
 
-            await new ApplyFlow(call, loaded) { IsVerbose = call.Value(verbose) }.Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
+            await new ApplyFlow(call, loaded) { IsVerbose = call.Value(verbose) }.Run(
+                call.Value(yes),
+                call.Value(detach),
+                call.Value(ifVersion)
+            );
         });
     }
 }

@@ -71,7 +71,7 @@ internal static class ComponentShow
             }
 
             call.Output.Print(
-() => ToJson(reply, metrics),
+                () => ToJson(reply, metrics),
                 table,
                 $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances."
             );
@@ -92,7 +92,12 @@ internal static class ComponentShow
     public static async Task<GetComponentReply> ReadAsync(Call call, string target, ReadMode mode)
     {
         var name = await TargetNames.WithoutServiceAsync(call, target, mode);
-        var request = new GetComponentRequest { Name = name.Split('/')[0], Mode = mode, Parts = true };
+        var request = new GetComponentRequest
+        {
+            Name = name.Split('/')[0],
+            Mode = mode,
+            Parts = true,
+        };
         var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
         if (reply is { Info.Stale: false } && reply.Component.Instances.Any(instance => instance.Role != ""))
         {
@@ -124,10 +129,20 @@ internal static class ComponentShow
         }
 
         var sites = ServiceStatus.SitesOf(reply.Component).Where(site => !HostPattern.IsPattern(site.Host)).ToList();
-        var routes = sites.Count == 0 ? [] : (await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options))).Routes;
-        var lines = sites.Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host))).Concat(reply.MachineLoss).ToList();
+        var routes =
+            sites.Count == 0
+                ? []
+                : (await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options))).Routes;
+        var lines = sites
+            .Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host)))
+            .Concat(reply.MachineLoss)
+            .ToList();
         var width = call.Terminal.OutIsTerminal ? Math.Min(call.Terminal.Width, MaxTextWidth) : MaxTextWidth;
-        foreach (var line in lines.SelectMany(text => TextTable.Wrap(Visible.Sanitize(text), width)).Concat(lines.Count > 0 ? [""] : []))
+        foreach (
+            var line in lines
+                .SelectMany(text => TextTable.Wrap(Visible.Sanitize(text), width))
+                .Concat(lines.Count > 0 ? [""] : [])
+        )
         {
             call.Terminal.Out.WriteLine(line);
         }
@@ -171,8 +186,13 @@ internal static class ComponentShow
     /// <summary>Prints the next start time and the past executions of scheduled instances.</summary>
     private static void PrintRuns(Call call, Component component)
     {
-        var scheduled = component.Instances.Select(instance => (instance.Id, instance.NextRunMs, instance.Runs))
-            .Concat(component.Instances.SelectMany(instance => instance.PartStates).Select(part => (part.Id, part.NextRunMs, part.Runs)))
+        var scheduled = component
+            .Instances.Select(instance => (instance.Id, instance.NextRunMs, instance.Runs))
+            .Concat(
+                component
+                    .Instances.SelectMany(instance => instance.PartStates)
+                    .Select(part => (part.Id, part.NextRunMs, part.Runs))
+            )
             .Where(item => item.NextRunMs > 0 || item.Runs.Count > 0)
             .ToList();
         if (call.Output.IsJson || scheduled.Count == 0)

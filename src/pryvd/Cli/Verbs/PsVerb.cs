@@ -17,7 +17,11 @@ internal static class PsVerb
         var target = ComponentArguments.Target();
         target.Arity = ArgumentArity.ZeroOrOne;
         var stale = Flags.Stale();
-        var verb = new Verb("ps", "List the services with their state, nodes and URLs", "pryvd ps", "pryvd ps shop") { target, stale };
+        var verb = new Verb("ps", "List the services with their state, nodes and URLs", "pryvd ps", "pryvd ps shop")
+        {
+            target,
+            stale,
+        };
         return verb.WithAction(globals, async call =>
         {
             var (name, mode) = (call.Optional(target!), call.Mode(stale));
@@ -61,6 +65,10 @@ internal static class PsVerb
     private static async Task<(List<Component>, ReadInfo, JsonObject)> ReadOneAsync(Call call, string name, ReadMode mode)
     {
         var reply = await ComponentShow.ReadAsync(call, name, mode);
-        return ([reply.Component], reply.Info, call.Output.IsJson ? ComponentShow.ToJson(reply, await CurrentMetrics.Read(call)) : []);
+        return (
+            [reply.Component],
+            reply.Info,
+            call.Output.IsJson ? ComponentShow.ToJson(reply, await CurrentMetrics.Read(call)) : []
+        );
     }
 }

@@ -389,15 +389,18 @@ internal static class InstanceAlerts
         select RunNotice(
             AlertCode.RunFailed,
             instance,
-            string.Concat(failed.Select(part => $"The last run of {instance.Instance}/{part.Key} failed: {part.Value.Runs[^1].Failure}. "))
-                + $"'pryvd logs {name}' shows its output, 'pryvd component trigger {name}' runs it now."
+            string.Concat(
+                failed.Select(part => $"The last run of {instance.Instance}/{part.Key} failed: {part.Value.Runs[^1].Failure}. ")
+            ) + $"'pryvd logs {name}' shows its output, 'pryvd component trigger {name}' runs it now."
         );
 
     /// <summary>A run that never ends keeps all later ones from starting.</summary>
     private static IEnumerable<Notice> MissedPartRuns(ClusterState state, long nowMs) =>
         from instance in state.Running.Assignments.All
         where instance.PartSchedules.Count > 0 && state.Nodes.Find(instance.Node) is { IsUnresponsive: false, IsRemoved: false }
-        let late = PartSchedule.AllOf(instance).FirstOrDefault(item => item.Schedule.NextMs(state, instance, item.Part) + LateRunGrace.TotalMilliseconds < nowMs)
+        let late = PartSchedule
+            .AllOf(instance)
+            .FirstOrDefault(item => item.Schedule.NextMs(state, instance, item.Part) + LateRunGrace.TotalMilliseconds < nowMs)
         where late.Part is not null
         let name = $"{instance.Instance}/{late.Part.Name}"
         select RunNotice(

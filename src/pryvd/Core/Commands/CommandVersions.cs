@@ -33,7 +33,9 @@ public static class CommandVersions
                 Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) =>
                     Math.Max(needs, IsNamespace(write.Scope) ? SinceOfScope(write.Scope) : SettingRule.SinceOf(write.Key))
                 ),
-                Case.DeleteVars => command.DeleteVars.Deletes.Aggregate(First, (needs, delete) => Math.Max(needs, IsNamespace(delete.Scope) ? SinceOfScope(delete.Scope) : First)),
+                Case.DeleteVars => command.DeleteVars.Deletes.Aggregate(First, (needs, delete) =>
+                    Math.Max(needs, IsNamespace(delete.Scope) ? SinceOfScope(delete.Scope) : First)
+                ),
                 Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) =>
                     Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))
                 ),

@@ -178,7 +178,10 @@ internal static class Deletions
     /// </summary>
     private static void ForgetBackups(StateTransaction transaction, string component)
     {
-        if (transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.PurgedBackupRecords } && NamespaceName.IsQualified(component))
+        if (
+            transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.PurgedBackupRecords }
+            && NamespaceName.IsQualified(component)
+        )
         {
             foreach (var record in transaction.State.Backups.Where(item => item.Key.Split('/').Contains(component)))
             {

@@ -55,13 +55,20 @@ internal static class PartRuns
         if (instance.PartSchedules.GetValueOrDefault(ended.Part) is { Run: > 0 } schedule && schedule.Run == ended.Run)
         {
             var run = new PastRun(schedule.CheckedMs, transaction.TimeMs, ended.Failure);
-            Put(transaction, instance, ended.Part, new PartSchedule(0, transaction.TimeMs, ScheduledRuns.Append(schedule.Runs, run)));
+            Put(
+                transaction,
+                instance,
+                ended.Part,
+                new PartSchedule(0, transaction.TimeMs, ScheduledRuns.Append(schedule.Runs, run))
+            );
         }
     }
 
     /// <summary>Returns the runs of those parts that still have a schedule in a spec.</summary>
     public static ImmutableSortedDictionary<string, PartSchedule> Retain(Assignment old, ComponentSpec spec) =>
-        old.PartSchedules.RemoveRange(old.PartSchedules.Keys.Except(spec.Parts.Where(part => part.Schedule is not null).Select(part => part.Name)));
+        old.PartSchedules.RemoveRange(
+            old.PartSchedules.Keys.Except(spec.Parts.Where(part => part.Schedule is not null).Select(part => part.Name))
+        );
 
     private static void Put(StateTransaction transaction, Assignment instance, string part, PartSchedule schedule) =>
         transaction.Put(instance with { PartSchedules = instance.PartSchedules.SetItem(part, schedule) });

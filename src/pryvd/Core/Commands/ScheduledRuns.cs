@@ -33,8 +33,8 @@ internal static class ScheduledRuns
     /// </summary>
     public static Assignment Placed(StateTransaction transaction, Assignment placed, Assignment? old) =>
         placed.Spec.Schedule is null
- ? WithPartRuns(placed, old)
- : placed with
+            ? WithPartRuns(placed, old)
+            : placed with
             {
                 Wanted = old is { Wanted: true, Spec.Schedule: not null } && !IsOver(transaction, old),
                 ScheduleCheckedMs = old is { ScheduleCheckedMs: > 0 } ? old.ScheduleCheckedMs : transaction.TimeMs,
@@ -68,17 +68,8 @@ internal static class ScheduledRuns
             failure = RunOnce.HasFailedPermanently(item, status) ? status!.Detail : "it was stopped before it had ended";
         }
 
-        var run = new PastRun(
-            item.ScheduleCheckedMs,
-            IsOver(transaction, item) ? status!.SinceMs : transaction.TimeMs,
-            failure
-        );
-        return item with
-        {
-            Wanted = false,
-            ScheduleCheckedMs = transaction.TimeMs,
-            Runs = Append(item.Runs, run),
-        };
+        var run = new PastRun(item.ScheduleCheckedMs, IsOver(transaction, item) ? status!.SinceMs : transaction.TimeMs, failure);
+        return item with { Wanted = false, ScheduleCheckedMs = transaction.TimeMs, Runs = Append(item.Runs, run) };
     }
 
     /// <summary>
@@ -87,8 +78,8 @@ internal static class ScheduledRuns
     /// </summary>
     public static Assignment Updated(StateTransaction transaction, Assignment old, Assignment next) =>
         next.Spec.Schedule == old.Spec.Schedule
- ? WithPartRuns(next, old)
- : next with
+            ? WithPartRuns(next, old)
+            : next with
             {
                 Wanted = next.Wanted && old.Spec.Schedule is not null,
                 ScheduleCheckedMs = next.Spec.Schedule is null ? 0 : transaction.TimeMs,

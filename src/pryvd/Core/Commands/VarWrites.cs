@@ -62,7 +62,10 @@ internal static class VarWrites
             var name = new VarName(scope, writes[i].Key);
             reply.Versions.Add(Put(transaction, name, JsonBytes.Trimmed(writes[i].Json), writes[i].Sealed));
             touchesSettings |= IsSetting(name);
-            if (scope is { Kind: VarScopeKind.Namespace, IsPattern: false } && FindMissingNamespace(transaction.State, scope.Name) is { } missing)
+            if (
+                scope is { Kind: VarScopeKind.Namespace, IsPattern: false }
+                && FindMissingNamespace(transaction.State, scope.Name) is { } missing
+            )
             {
                 return missing;
             }

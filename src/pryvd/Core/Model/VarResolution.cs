@@ -55,7 +55,14 @@ public static class VarResolution
     public static IReadOnlyList<string> KeysOfNamespace(VarTable vars, string space) =>
         space == NamespaceName.Default
             ? []
-            : [.. ScopesOfNamespace(space).SelectMany(vars.InScope).Select(item => item.Name.Key).Distinct().Order(StringComparer.Ordinal)];
+            :
+            [
+                .. ScopesOfNamespace(space)
+                    .SelectMany(vars.InScope)
+                    .Select(item => item.Name.Key)
+                    .Distinct()
+                    .Order(StringComparer.Ordinal),
+            ];
 
     /// <summary>Returns the scope of the namespace, and then the patterns that match it, the longest first.</summary>
     private static IEnumerable<VarScope> ScopesOfNamespace(string space)

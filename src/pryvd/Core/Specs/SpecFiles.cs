@@ -265,7 +265,9 @@ public static class SpecFiles
         new(template.At, $"the template '{Clip.To(template.Path, 128)}' was not provided; put it next to the component file");
 
     private static IEnumerable<SpecError> ValidateSchedule(ComponentSpec spec) =>
-        from item in spec.Parts.Select(part => (Path: $"parts.{part.Name}.schedule", part.Schedule)).Prepend((Path: "schedule", spec.Schedule))
+        from item in spec
+            .Parts.Select(part => (Path: $"parts.{part.Name}.schedule", part.Schedule))
+            .Prepend((Path: "schedule", spec.Schedule))
         let error = item.Schedule is null ? null : CronSchedule.Validate(item.Schedule)
         where error is not null
         select new SpecError(item.Path, error);

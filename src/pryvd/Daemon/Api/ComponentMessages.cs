@@ -34,7 +34,13 @@ internal static class ComponentMessages
             Update = UpdateOf(state, component),
         };
 
-    public static Pryv.V1.PastRun ToProto(PastRun run) => new() { StartMs = run.StartMs, EndMs = run.EndMs, Failure = run.Failure };
+    public static Pryv.V1.PastRun ToProto(PastRun run) =>
+        new()
+        {
+            StartMs = run.StartMs,
+            EndMs = run.EndMs,
+            Failure = run.Failure,
+        };
 
     public static Pryv.V1.Restarts ToProto(Restarts restarts) =>
         new()

@@ -176,7 +176,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
                     Instance = wait.Instance.ToString(),
                     Reason = wait.Reason,
                     UnsetVariables = { wait.UnsetVariables ?? [] },
-WaitsForTurn = wait is { Bucket: Bucket.Place, NeedsOperator: false },
+                    WaitsForTurn = wait is { Bucket: Bucket.Place, NeedsOperator: false },
                 })
         );
         return reply;

@@ -136,7 +136,11 @@ internal static class ComponentRequests
     {
         var full = target.Split('/') is [var project, var service] ? $"{project}/0/{service}" : target;
         return InstanceId.TryParseWithPart(full, out var id) && id.Part.Length > 0
-            ? new ChangeComponent { Name = id.Component, RunPart = new RunPart { Ordinal = id.Number, Part = id.Part } }
+            ? new ChangeComponent
+            {
+                Name = id.Component,
+                RunPart = new RunPart { Ordinal = id.Number, Part = id.Part },
+            }
             : throw Errors.Invalid($"'{Clip.To(target, Names.MaxName)}' is not a service, such as shop/cron.");
     }
 

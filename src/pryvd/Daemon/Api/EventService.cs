@@ -30,7 +30,11 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         else
         {
             var events = view.NewestEvents(request.Subject, sees.IsEverything ? limit : ReadView.MaxPage).Events;
-            var newest = events.Reverse().Where(item => sees.Event(item.Subject, item.Position.Index.Value)).Take(limit).Select(ToProto);
+            var newest = events
+                .Reverse()
+                .Where(item => sees.Event(item.Subject, item.Position.Index.Value))
+                .Take(limit)
+                .Select(ToProto);
             reply.Events.AddRange(Enumerable.Reverse(ReplySize.TakeFitting(newest, item => item.CalculateSize())));
         }
 

@@ -97,7 +97,10 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
         Require(grant?.Role >= AccessRole.Deploy, "this needs the role deploy");
         return scope.Kind == VarScopeKind.Component
             ? Operate(scope.Name)
-            : Each(State.Running.Components.Keys.Where(name => NamespaceName.Matches(space, NamespaceName.OfComponent(name))), Operate);
+            : Each(
+                State.Running.Components.Keys.Where(name => NamespaceName.Matches(space, NamespaceName.OfComponent(name))),
+                Operate
+            );
     }
 
     public Permit Job(long id, bool operate) =>

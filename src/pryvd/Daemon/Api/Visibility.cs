@@ -73,7 +73,12 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
     /// <summary>The events of a purged component contain the spec of the name's previous owner.</summary>
     public bool Event(string subject, long index) =>
         Subject(subject)
-        && (Cluster || ComponentOfSubject(subject) is not { } component || !NamespaceName.IsQualified(component) || index >= state.Running.EmptyFrom(component));
+        && (
+            Cluster
+            || ComponentOfSubject(subject) is not { } component
+            || !NamespaceName.IsQualified(component)
+            || index >= state.Running.EmptyFrom(component)
+        );
 
     /// <summary>Returns null for an alert of others. An alert that also concerns others is reduced to the caller's part.</summary>
     public Notice? Alert(Notice notice)

@@ -59,7 +59,10 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
             RemovePrevious(ContainerRequests.InstanceOf(request));
             Volumes.Create(request.Volumes);
             _id = engine
-                .Post($"/containers/create?name={name}", ContainerRequests.Json(WithProcessLimit(request), guard, marker, shared, network, name))
+                .Post(
+                    $"/containers/create?name={name}",
+                    ContainerRequests.Json(WithProcessLimit(request), guard, marker, shared, network, name)
+                )
                 .GetProperty("Id")
                 .GetString();
             return isWanted()

@@ -93,10 +93,7 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     /// </summary>
     private void RequireOptions(GuardVolume volume)
     {
-        if (
-            volume.Options.Values.Any(text => text.Contains(EscapedComma, StringComparison.Ordinal))
-            && engine.IsPodman()
-        )
+        if (volume.Options.Values.Any(text => text.Contains(EscapedComma, StringComparison.Ordinal)) && engine.IsPodman())
         {
             throw new EngineException(
                 $"podman cannot mount {volume.Target} with a password that contains a comma. Write username=NAME and "

@@ -22,7 +22,14 @@ public static partial class ComposeProject
 
         var project = Convert(file, yaml, environment with { Variable = Observe });
         return needsHost && SiteVariables.FindHost(project.Yaml, environment.Domain) is { } host
-            ? Convert(file, yaml, environment with { Variable = name => environment.Variable(name) ?? SiteVariables.ValueOf(name, host) })
+            ? Convert(
+                file,
+                yaml,
+                environment with
+                {
+                    Variable = name => environment.Variable(name) ?? SiteVariables.ValueOf(name, host),
+                }
+            )
             : project;
     }
 

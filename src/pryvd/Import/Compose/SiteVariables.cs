@@ -39,5 +39,6 @@ internal static class SiteVariables
     }
 
     private static bool IsServed(YamlNode route) =>
-        route is not YamlMap keys || (keys.Find("redirect") is null && keys.Find("private") is null or YamlText { Value: "false" });
+        route is not YamlMap keys
+        || (keys.Find("redirect") is null && keys.Find("private") is null or YamlText { Value: "false" });
 }

@@ -40,7 +40,9 @@ public sealed partial class AgentCore
 
     /// <summary>Returns all programs that currently make up the instance. No program waits for a scheduled one.</summary>
     private IEnumerable<InstanceRuntime> Parts(InstanceRuntime runtime) =>
-        runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Where(part => !part.IsScheduledPart).Select(part => RuntimeOf(part.Instance)) : [];
+        runtime.Assignment?.Parent is { } parent
+            ? PartAssignments.For(parent).Where(part => !part.IsScheduledPart).Select(part => RuntimeOf(part.Instance))
+            : [];
 
     /// <summary>
     /// Returns how far the new version is installed for one of an instance's programs. All programs switch versions together, so
@@ -119,7 +121,9 @@ public sealed partial class AgentCore
         var outdated = Siblings(runtime)
             .FirstOrDefault(other =>
                 other is { Assignment: null, IsIdle: false }
-                || (!mayOverlap && IsOutdated(other) && other.Assignment is not ({ IsStandIn: true } or { IsScheduledPart: true }))
+                || (
+                    !mayOverlap && IsOutdated(other) && other.Assignment is not ({ IsStandIn: true } or { IsScheduledPart: true })
+                )
             );
         if (outdated is not null)
         {

@@ -123,7 +123,9 @@ internal static class PartAggregator
     {
         var (assigned, leftover) = (
             group.FindAll(runtime => runtime.Assignment is { IsAuxiliary: false, IsScheduledPart: false }),
-            group.FindAll(runtime => runtime is { Assignment: null or { IsAuxiliary: true } or { IsScheduledPart: true }, IsIdle: false })
+            group.FindAll(runtime =>
+                runtime is { Assignment: null or { IsAuxiliary: true } or { IsScheduledPart: true }, IsIdle: false }
+            )
         );
         if (assigned.Count == 0)
         {
@@ -164,7 +166,10 @@ internal static class PartAggregator
     /// <summary>Returns null unless a scheduled part has finished its current run. A run that cannot start has failed.</summary>
     private static EndedRun? EndOfRun(InstanceRuntime part)
     {
-        if (part is not { Assignment: { IsScheduledPart: true, Wanted: true } assignment, Status: { } status, IsIdle: true } || status.Restart != assignment.Restart)
+        if (
+            part is not { Assignment: { IsScheduledPart: true, Wanted: true } assignment, Status: { } status, IsIdle: true }
+            || status.Restart != assignment.Restart
+        )
         {
             return null;
         }
@@ -173,7 +178,10 @@ internal static class PartAggregator
         return status switch
         {
             { ReasonCode: StatusReason.Done } => ended,
-            { State: InstanceState.GaveUp or InstanceState.Failed } => new EndedRun(ended) { Failure = status.Detail.Length > 0 ? status.Detail : "the run did not start" },
+            { State: InstanceState.GaveUp or InstanceState.Failed } => new EndedRun(ended)
+            {
+                Failure = status.Detail.Length > 0 ? status.Detail : "the run did not start",
+            },
             _ => null,
         };
     }

@@ -181,7 +181,7 @@ public sealed record ReportSchedule(
                     || status.Detail != recorded.Detail
                     || status.Served != recorded.Served
                     || status.FailedParts != recorded.FailedParts
- || !runtime.EndedRuns.IsEmpty
+                    || !runtime.EndedRuns.IsEmpty
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart

@@ -216,7 +216,10 @@ public sealed record Assignment
     /// <summary>The runs of the parts that have a schedule of their own, by name. A part that has never run is missing.</summary>
     public ImmutableSortedDictionary<string, PartSchedule> PartSchedules { get; init; } = NoSchedules;
 
-    public static readonly ImmutableSortedDictionary<string, PartSchedule> NoSchedules = ImmutableSortedDictionary.Create<string, PartSchedule>(StringComparer.Ordinal);
+    public static readonly ImmutableSortedDictionary<string, PartSchedule> NoSchedules = ImmutableSortedDictionary.Create<
+        string,
+        PartSchedule
+    >(StringComparer.Ordinal);
 
     /// <summary>Whether this is a part with a schedule of its own. Such a part does not count for the health of its instance.</summary>
     public bool IsScheduledPart => Parent is not null && Spec.Schedule is not null;

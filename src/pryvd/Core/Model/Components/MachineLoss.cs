@@ -9,7 +9,12 @@ public static class MachineLoss
     public static IEnumerable<string> Describe(Settings settings, ComponentSpec spec)
     {
         var parts = spec.WithAllParts().Parts;
-        if (spec.Cloned is not null || spec.Kind != MemberKind.Main || spec.IsReplicated || !(spec.Count == 1 || parts.Any(IsDatabase)))
+        if (
+            spec.Cloned is not null
+            || spec.Kind != MemberKind.Main
+            || spec.IsReplicated
+            || !(spec.Count == 1 || parts.Any(IsDatabase))
+        )
         {
             yield break;
         }

@@ -82,7 +82,11 @@ public static class PartAssignments
             Wanted = part.Wanted && run > 0,
             Restart = run,
             RestartsChanged = false,
-            Spec = part.Spec with { Checks = [RunOnce.Check], Restart = part.Spec.Restart with { Retries = part.Spec.Restart.Retries ?? 0 } },
+            Spec = part.Spec with
+            {
+                Checks = [RunOnce.Check],
+                Restart = part.Spec.Restart with { Retries = part.Spec.Restart.Retries ?? 0 },
+            },
         };
 
     /// <summary>Returns the part of the first port, or else the first part that keeps running.</summary>

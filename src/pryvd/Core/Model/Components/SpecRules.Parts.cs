@@ -130,7 +130,8 @@ public static partial class SpecRules
             return "a scheduled service is stopped between its runs, so it can have neither ports nor hooks";
         }
 
-        return spec.Parts.FirstOrDefault(other => other.After.ContainsKey(part.Name) || other.Network == part.Name) is { } dependent
+        return
+            spec.Parts.FirstOrDefault(other => other.After.ContainsKey(part.Name) || other.Network == part.Name) is { } dependent
             ? $"{dependent.Name} depends on {part.Name}, which is stopped between its runs; remove that dependency"
             : null;
     }

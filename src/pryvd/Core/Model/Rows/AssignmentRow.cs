@@ -51,8 +51,8 @@ public static class AssignmentRow
             StoppedAfterFailure = row.Has("stopped_after_failure"),
             ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
             Runs = ReadRuns(row),
-PartSchedules = ReadPartSchedules(row),
-Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
+            PartSchedules = ReadPartSchedules(row),
+            Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             Rollback = RollbackDataRow.Read(row),
             History = DataHistoryRow.Read(row),
             LongLease = new LongLease(
@@ -79,18 +79,34 @@ Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             );
 
     private static IReadOnlyList<PastRun> ReadRuns(RowReader row) =>
-        row.Has("runs") ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure"))) : [];
+        row.Has("runs")
+            ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure")))
+            : [];
 
     private static CanonicalJson PartSchedules(this CanonicalJson json, IReadOnlyDictionary<string, PartSchedule> parts) =>
         parts.Count == 0
             ? json
-            : json.Objects("part_schedules", parts.Select(part =>
-                new CanonicalJson().Text("part", part.Key).Number("run", part.Value.Run).Number("checked_ms", part.Value.CheckedMs).Runs(part.Value.Runs)));
+            : json.Objects(
+                "part_schedules",
+                parts.Select(part =>
+                    new CanonicalJson()
+                        .Text("part", part.Key)
+                        .Number("run", part.Value.Run)
+                        .Number("checked_ms", part.Value.CheckedMs)
+                        .Runs(part.Value.Runs)
+                )
+            );
 
     private static ImmutableSortedDictionary<string, PartSchedule> ReadPartSchedules(RowReader row) =>
         row.Has("part_schedules")
-            ? Assignment.NoSchedules.AddRange(row.Objects("part_schedules", part =>
-                KeyValuePair.Create(part.Text("part"), new PartSchedule(part.Number("run"), part.Number("checked_ms"), ReadRuns(part)))))
+            ? Assignment.NoSchedules.AddRange(
+                row.Objects("part_schedules", part =>
+                    KeyValuePair.Create(
+                        part.Text("part"),
+                        new PartSchedule(part.Number("run"), part.Number("checked_ms"), ReadRuns(part))
+                    )
+                )
+            )
             : Assignment.NoSchedules;
 
     private static CanonicalJson Unchanged(this CanonicalJson json, IReadOnlyDictionary<string, long> parts) =>
@@ -152,7 +168,7 @@ Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             .OptionalNumber("stopped_after_failure", item.StoppedAfterFailure ? 1 : 0)
             .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
             .Runs(item.Runs)
-.PartSchedules(item.PartSchedules)
+            .PartSchedules(item.PartSchedules)
             .OptionalNumber("release", item.Release)
             .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
             .Unchanged(item.Unchanged)

@@ -57,14 +57,19 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     private ComponentSpec WithStarts(ComponentSpec spec)
     {
         var split = SeparateParts.Split(state.Running, spec);
-        var parts = spec.Parts.Select(part => split.HasDatabase(part.Name) && ConfigOf(part) is { } config ? PostgresImage.WithStart(part, config) : part);
+        var parts = spec.Parts.Select(part =>
+            split.HasDatabase(part.Name) && ConfigOf(part) is { } config ? PostgresImage.WithStart(part, config) : part
+        );
         return spec with { Parts = [.. parts] };
     }
 
     /// <summary>Only a start shows whether a script passes the server's options on, and a database in use must not find out.</summary>
     private string? FindStartObstacle(PartSpec part, ComponentSpec? current)
     {
-        var (program, old) = (PostgresImage.ProgramOf(part), current?.WithAllParts().Parts.FirstOrDefault(item => item.Name == part.Name));
+        var (program, old) = (
+            PostgresImage.ProgramOf(part),
+            current?.WithAllParts().Parts.FirstOrDefault(item => item.Name == part.Name)
+        );
         if (old is not null && PostgresImage.StartsThroughScript(part) && !program.SequenceEqual(PostgresImage.ProgramOf(old)))
         {
             return "its image has a command of its own, which pryvd does not try on existing data. Add 'command: postgres'";
