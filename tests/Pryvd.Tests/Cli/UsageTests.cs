@@ -33,7 +33,7 @@ public sealed class UsageTests
     [InlineData("logs core/0 --sinse 1m", "has no option '--sinse'. Did you mean '--since'?")]
     [InlineData("logs core/0 --tail few", "--tail must be a whole number, not 'few'.")]
     [InlineData("job show core", "JOB must be a whole number, not 'core'.")]
-    [InlineData("down", "'pryvd component stop shop' stops a project in a file")]
+    [InlineData("down", "'pryvd component stop shop' stops a project")]
     [InlineData("join", "'pryvd join' needs ")]
     [InlineData("join n1", "A join needs a token, and none was given.")]
     [InlineData("join n1 --token SECRET", "Did you mean '--token-file'?")]
