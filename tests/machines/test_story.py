@@ -19,11 +19,11 @@ from on_machines import OnMachines, seconds_since
 from story import manual
 from story.customer import INTERVAL, longest_outage
 from story.previews import Previews
-from story.stage import REPOSITORY, Outcome, Stage, set_version, timestamp, until
+from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
-STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
-         "dropped_table", "previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
+STEPS = ["upgrade", "network_outage", "replicas", "rehearsal", "network_outage", "reboots", "staging", "key_rotation", "dropped_table",
+         "deploy", "failing_orders", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
@@ -112,12 +112,16 @@ class Story(OnMachines):
         return Allowed(failures_for=2 * RESTART)
 
     def deploy(self) -> Allowed:
-        """Deploys a version with a migration, and then a version that crashes."""
+        """Deploys a version with a migration, and then a version that crashes.
+
+        Three previews are deployed at the same time as the first version. They run until a machine has been lost.
+        """
         web = self.stage.project / "app/web.py"
         good = web.read_text().replace('VERSION = "1"', 'VERSION = "2"')
         web.write_text(good)
         (self.stage.project / "app/migrations/002.sql").write_text("alter table orders add column note text;")
-        self.apply()
+        self.running_previews = Previews(self.stage, self)
+        self.running_previews.deploy_beside(self.apply)
         self.assertIn("note", self.columns())
         web.write_text("import a_missing_module\n" + good)
         self.assertIn("a_missing_module", self.apply(code=1))
@@ -192,15 +196,8 @@ class Story(OnMachines):
         dropped = time.time()
         self.stage.wait_for_archive(before)
         self.laptop.pryvd(*manual.RESTORE_AT, datetime.datetime.fromtimestamp(before).strftime("%F %T"), "--yes")
+        self.stage.wait_for_followers()
         return Allowed(failures_for=ARCHIVE_DELAY + 2 * RESTART, lost_between=(before, dropped))
-
-    def previews(self) -> Allowed:
-        """Three pull requests are built and deployed while production is. They run until a machine has been lost."""
-        set_version(self.stage.project / "app/web.py", "3")
-        self.running_previews = Previews(self.stage, self)
-        self.running_previews.deploy_beside(self.apply)
-        self.assertEqual({"3"}, {answer["version"] for answer in self.stage.wait_until_served()})
-        return Allowed()
 
     def pulled_plug(self) -> Allowed:
         """Switches the previous machine on again, and the next one off. That is the primary's, unless it has had its turn."""

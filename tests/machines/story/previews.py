@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import re
 import shutil
 import unittest
 from collections.abc import Callable
@@ -34,6 +35,9 @@ class Previews:
         self._laptop = stage.laptop
         self._test = test
         self._certificates = self._production_certificates()
+        self._script = "\n".join(manual.PREVIEW_JOB)
+        if "memory" not in stage.machines[0].sh("cat /sys/fs/cgroup/cgroup.controllers || true").stdout.split():
+            self._script = re.sub(r" --memory \S+", "", self._script)
 
     def deploy_beside(self, deploy_production: Callable[[], object]) -> None:
         credential = self._laptop.json(*manual.GRANT_PREVIEWS)["credential"]
@@ -69,7 +73,7 @@ class Previews:
     def _run_job(self, name: str, credential: str) -> str:
         addresses = ",".join(machine.address for machine in self._stage.machines)
         variables = [f"XDG_CONFIG_HOME={self._laptop.home}/ci", f"PRYVD_ADDRESS={addresses}", f"PRYVD_CREDENTIAL={credential}", f"NAME={name}"]
-        return self._laptop.run("env", "-C", self._laptop.home / name, *variables, "sh", "-ec", "\n".join(manual.PREVIEW_JOB))
+        return self._laptop.run("env", "-C", self._laptop.home / name, *variables, "sh", "-ec", self._script)
 
     def _request(self, host: str) -> dict:
         address = next(machine.address for machine in self._stage.machines if machine.is_on)
