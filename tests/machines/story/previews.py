@@ -63,7 +63,7 @@ class Previews:
 
     def delete(self) -> None:
         for name in PREVIEW_HOST_NAMES:
-            self._laptop.pryvd("namespace", "delete", name, "--purge", "--yes")
+            self._laptop.pryvd("namespace", "delete", name, "--purge", "--detach", "--yes")
 
     def _check_out(self, name: str) -> None:
         app = shutil.copytree(self._stage.project / "app", self._laptop.home / name / "app")
