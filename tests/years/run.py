@@ -169,7 +169,8 @@ def projects(nodes: list[Node], _: argparse.Namespace) -> None:
     node.import_busybox()
     networks = len(node.list_engine("network", "ls"))
     project = f"component: p{{}}\nhome: move\nparts:\n  web:\n    image: {IMAGE}\n    command: {IDLE}\n"
-    apply(node, "projects", "---\n".join(project.format(number) for number in range(PROJECTS)), "--detach")
+    for numbers in (range(0, PROJECTS, 2), range(1, PROJECTS, 2)):
+        apply(node, "projects", "---\n".join(project.format(number) for number in numbers), "--detach")
     lab.until("all projects are healthy", lambda: time.sleep(1) or count_healthy(node) == PROJECTS, seconds=600)
     assert len(node.list_engine("network", "ls")) == networks + PROJECTS
     lab.say(f"{PROJECTS} projects are healthy on {lab.ENGINE}")
